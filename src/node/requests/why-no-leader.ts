@@ -61,7 +61,9 @@ function aloneInCluster(state: RaftState): string {
 function whyNotLetIn({ clusterId, self, group }: RaftState, entering: EnteringStatus): string {
   const { waiting, answer, otherGroup, founder, invitedForMs } = entering;
   if (otherGroup !== null) {
-    return `${otherGroup.by} serves group ${otherGroup.name}, and this replica ${group}: give all members the same \`group\``;
+    const differs = `${otherGroup.by} serves group ${otherGroup.name}, and this replica ${group}: give all members the same \`group\``;
+    // The group may be right, and the addresses those of somebody else's cluster.
+    return waiting === null ? differs : `${differs}. If it is meant to differ: ${describeWaiting(waiting)}`;
   }
   const said = answer === null ? undefined : answers[answer.answer];
   if (answer !== null && said !== undefined) return `${answer.from} answered that it ${said}`;
