@@ -1,12 +1,4 @@
-import {
-  Closed,
-  InvalidOptions,
-  KontikiError,
-  OutcomeUnknown,
-  Overloaded,
-  ProposalDropped,
-  ReadFailed,
-} from '../node/errors.ts';
+import { Closed, InvalidOptions, Overloaded, ProposalDropped, ReadFailed } from '../node/errors.ts';
 import {
   type Anything,
   consistencyMistakes,
@@ -15,10 +7,11 @@ import {
 } from '../node/requests/read-options.ts';
 import { type GiveUp, type RequestOptions, refusalOf } from '../node/requests/request.ts';
 import type { NodeId } from '../raft/identity.ts';
-import { Courier, type Limits } from './courier.ts';
-import { keepTrying, type Persistence } from './keep-trying.ts';
+import { Courier } from './courier.ts';
+import type { Limits } from './errand.ts';
 import { type ClientOptions, type ClientSettings, clientSettings } from './options.ts';
 import { OwnSession } from './own-session.ts';
+import { type Asking, Question } from './question.ts';
 
 /**
  * Uses a cluster from a process that is no member of it. It returns at once, connects by itself, and goes on doing so until it is
@@ -43,24 +36,27 @@ export function connect<Command, Result = unknown, Query = Anything, Answer = un
 /** See `connect`. Types are those of the nodes' state machine. */
 export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   readonly #settings: ClientSettings<Command, Result, Query, Answer>;
-  readonly #persistence: Persistence;
+  readonly #reading: Asking<Answer>;
   readonly #courier: Courier;
-  readonly #session: OwnSession<Command, Result>;
+  readonly #session: OwnSession<Result>;
   #underWay = 0;
   #closing: Promise<void> | null = null;
 
   constructor(settings: ClientSettings<Command, Result, Query, Answer>) {
-    const { clock, random, codecs, requestTimeoutMs: timeoutMs } = settings;
+    const { codecs, requestTimeoutMs: timeoutMs } = settings;
+    const courier = new Courier(settings.members, settings, timeoutMs);
+    const onEnded = this.#onEnded;
     this.#settings = settings;
-    this.#persistence = { clock, random, isClosed: () => this.#closing !== null };
-    this.#courier = new Courier(settings.members, settings, timeoutMs);
-    this.#session = new OwnSession({
-      ...this.#persistence,
-      courier: this.#courier,
-      commands: codecs.command,
-      results: codecs.result,
-      timeoutMs,
-    });
+    this.#courier = courier;
+    this.#session = new OwnSession({ courier, results: codecs.result, timeoutMs, onEnded });
+    this.#reading = {
+      carrier: courier,
+      answerOf: (outcome) => {
+        if (outcome.kind !== 'answered') throw new Error(`a read was answered with ${outcome.kind}`);
+        return codecs.answer.decode(outcome.payload);
+      },
+      onEnded,
+    };
   }
 
   /**
@@ -73,7 +69,15 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * @throws SessionExpired when the cluster forgot this client while an answer was missing.
    */
   propose(command: Command, options: RequestOptions = {}): Promise<Result> {
-    return this.#tracked(options, (limits) => this.#session.propose(command, limits), notProposed);
+    // Not `async`, nor is `read`: that makes two promises more for each call.
+    try {
+      const limits = this.#limitsOf(options, notProposed);
+      const encoded = this.#settings.codecs.command.encode(command);
+      this.#underWay += 1;
+      return this.#session.propose(encoded, limits);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /**
@@ -84,7 +88,8 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    */
   read(query: Query, options: ReadOptions = {}): Promise<Answer> {
     const { codecs, readConsistency } = this.#settings;
-    return this.#tracked(options, (limits) => {
+    try {
+      const limits = this.#limitsOf(options, notRead);
       const consistency = options.consistency ?? readConsistency;
       const { maxStalenessMs } = options;
       const mistakes = consistency === null ? [] : consistencyMistakes(consistency);
@@ -97,14 +102,13 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
         maxStalenessMs: maxStalenessMs ?? null,
         query: codecs.query.encode(query),
       } as const;
-      const attempts = keepTrying(this.#persistence, limits, (attempt) =>
-        this.#courier.carry(request, attempt),
-      );
-      return attempts.then((outcome) => {
-        if (outcome.kind !== 'answered') throw new Error(`a read was answered with ${outcome.kind}`);
-        return codecs.answer.decode(outcome.payload);
-      }, unread);
-    });
+      const question = new Question(this.#reading, request, limits);
+      this.#underWay += 1;
+      this.#courier.carry(question);
+      return question.request.promise;
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /**
@@ -112,12 +116,15 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    *
    * @throws ReadFailed when nobody is within the time, or when aborted; Closed.
    */
-  waitForLeader(options: RequestOptions = {}): Promise<{ id: NodeId; address: string }> {
-    return this.#tracked(options, (limits) => this.#courier.waitForLeader(limits));
+  async waitForLeader(options: RequestOptions = {}): Promise<{ id: NodeId; address: string }> {
+    const limits = this.#limitsOf(options, notRead);
+    this.#underWay += 1;
+    return this.#courier.waitForLeader(limits).finally(this.#onEnded);
   }
 
   /** Ends what is under way, and lets the cluster forget this client, for which it waits a second at most. Idempotent. */
   close(): Promise<void> {
+    this.#courier.isClosing = true;
     this.#closing ??= this.#session.close(CLOSE_WITHIN_MS).finally(() => this.#courier.close());
     return this.#closing;
   }
@@ -127,35 +134,18 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   }
 
   /**
-   * @param carryOut - may throw, too.
    * @param neverBegan - makes the error of what nobody waits for any more.
+   * @throws why the call is not begun.
    */
-  #tracked<T>(
-    options: RequestOptions,
-    carryOut: (limits: Limits) => Promise<T>,
-    neverBegan = notRead,
-  ): Promise<T> {
-    let call: Promise<T>;
-    try {
-      const refused = this.#refusal(options, neverBegan);
-      if (refused !== null) throw refused;
-      const { signal, timeoutMs = this.#settings.requestTimeoutMs } = options;
-      call = carryOut({ timeoutMs, signal });
-    } catch (error) {
-      return Promise.reject(error);
-    }
-    this.#underWay += 1;
-    return call.then(
-      (value) => {
-        this.#underWay -= 1;
-        return value;
-      },
-      (error) => {
-        this.#underWay -= 1;
-        throw error;
-      },
-    );
+  #limitsOf(options: RequestOptions, neverBegan: GiveUp): Limits {
+    const refused = this.#refusal(options, neverBegan);
+    if (refused !== null) throw refused;
+    return { timeoutMs: options.timeoutMs ?? this.#settings.requestTimeoutMs, signal: options.signal };
   }
+
+  readonly #onEnded = (): void => {
+    this.#underWay -= 1;
+  };
 
   #refusal(options: RequestOptions, neverBegan: GiveUp): Error | null {
     if (this.#closing !== null) return new Closed(null, 'client');
@@ -173,10 +163,3 @@ const CLOSE_WITHIN_MS = 1000;
 const notRead: GiveUp = (_isSent, why, cause) => new ReadFailed(`nothing was begun: ${why}`, { cause });
 const notProposed: GiveUp = (_isSent, why, cause) =>
   new ProposalDropped(`nothing was begun: ${why}`, { cause });
-
-/** Whatever became of its attempts: a read has no outcome that could be unknown. */
-function unread(error: unknown): never {
-  if (!(error instanceof OutcomeUnknown)) throw error;
-  const last = error.cause instanceof KontikiError ? error.cause : error;
-  throw new ReadFailed(`no answer: ${last.message}`, { cause: last });
-}

@@ -13,6 +13,7 @@ export class ClusterView {
   readonly #onChange: () => void;
   readonly #links = new Map<NodeId, ReplicaLink>();
   #clusterId: ClusterId | null = null;
+  #wayToLeader: ReplicaLink | null = null;
 
   /** @param onChange - told when somebody can be asked who could not before, or leads who did not. */
   constructor(given: readonly BootstrapMember[], settings: LinkSettings, onChange: () => void) {
@@ -40,6 +41,10 @@ export class ClusterView {
 
   /** The leader; or else one that hears it, while this client does not: it hands over what only the leader can do. */
   get wayToLeader(): ReplicaLink | null {
+    return this.#wayToLeader;
+  }
+
+  #findWayToLeader(): ReplicaLink | null {
     const { leader } = this;
     if (leader === null) return null;
     const hears = (link: ReplicaLink): boolean => link.news?.leader?.id === leader.id;
@@ -56,8 +61,8 @@ export class ClusterView {
     const links = [...this.#links.values()];
     const unreached = links.filter(({ news }) => news === null).map(({ why }) => why);
     const reached = links.filter(({ news }) => news !== null).map(({ id }) => id);
-    const who =
-      this.leader === null ? 'nobody is known to lead' : `${this.leader.id} leads, and cannot be reached`;
+    const isReached = this.leaderLink === null ? ', and cannot be reached' : '';
+    const who = this.leader === null ? 'nobody is known to lead' : `${this.leader.id} leads${isReached}`;
     const heard = reached.length === 0 ? [] : [`${reached.join(', ')} can be reached`];
     return [who, ...heard, ...unreached].join('; ');
   }
@@ -88,6 +93,7 @@ export class ClusterView {
   #onNews(): void {
     const latest = this.#latest;
     if (latest?.leader) this.#follow([...latest.members, latest.leader]);
+    this.#wayToLeader = this.#findWayToLeader();
     this.#onChange();
   }
 

@@ -23,6 +23,10 @@ export interface LinkOwner {
 /** `lost`: the connection ended first, and the request was carried out or not. */
 export type Outcome = RequestOutcome | { readonly kind: 'lost'; readonly why: string };
 
+export interface Asker {
+  onOutcome(outcome: Outcome): void;
+}
+
 /** The way to one replica. While there is none it dials again, after growing pauses, wherever the replica may be. */
 export class ReplicaLink {
   readonly id: NodeId;
@@ -40,7 +44,7 @@ export class ReplicaLink {
   #why = 'it has not answered yet';
   #closed = false;
   #lastRequest = 0;
-  readonly #asked = new RenewedMap<number, (outcome: Outcome) => void>();
+  readonly #asked = new RenewedMap<number, Asker>();
 
   constructor(id: NodeId, settings: LinkSettings, owner: LinkOwner) {
     this.id = id;
@@ -68,14 +72,14 @@ export class ReplicaLink {
   }
 
   /** Only while there is news. @returns null, or why the request cannot be sent at all. */
-  ask(request: ClientRequest, timeoutMs: number, onOutcome: (outcome: Outcome) => void): string | null {
+  ask(request: ClientRequest, timeoutMs: number, asker: Asker): string | null {
     const id = this.#lastRequest + 1;
     const message = encodeClientRequest({ id, timeoutMs }, request);
     if (message.length > this.#messageBytesMax) {
       return `it has ${message.length} bytes, and ${this.id} takes up to ${this.#messageBytesMax}`;
     }
     this.#lastRequest = id;
-    this.#asked.set(id, onOutcome);
+    this.#asked.set(id, asker);
     this.#channel?.send(message);
     return null;
   }
@@ -89,7 +93,7 @@ export class ReplicaLink {
   letGo(why: string): void {
     const waiting = [...this.#asked.values()];
     this.#asked.clear();
-    for (const onOutcome of waiting) onOutcome({ kind: 'lost', why });
+    for (const asker of waiting) asker.onOutcome({ kind: 'lost', why });
   }
 
   /** Its owner hears no more of it. */
@@ -136,9 +140,9 @@ export class ReplicaLink {
       return;
     }
     // Whoever asked may have given up.
-    const onOutcome = this.#asked.get(answer.id);
+    const asker = this.#asked.get(answer.id);
     this.#asked.delete(answer.id);
-    onOutcome?.(answer);
+    asker?.onOutcome(answer);
   }
 
   #onClosed(reason: string): void {

@@ -73,6 +73,50 @@ describe('a client', () => {
     expect(results).toEqual(Array.from({ length: 50 }, (_, i) => i + 1));
   });
 
+  it('sends a command as it was at the call, however long it waits', async () => {
+    const stateMachine = { apply: (command: unknown) => command as never, query: () => 0 };
+    await nodes.found(['a'], () => ({ ...served(), stateMachine }));
+    const client = connectTo(['a']);
+    const command = { amount: 1 };
+    const proposed = client.propose(command as never);
+    command.amount = 2;
+    expect(await proposed).toEqual({ amount: 1 });
+  });
+
+  it('sends nothing that waited for the window once the signal of all is aborted', async () => {
+    await nodes.found(['a'], () => ({ ...served(), sessionWindow: 2 }));
+    const client = connectTo(['a']);
+    await client.propose(0);
+    const all = new AbortController();
+    const calls = [0, 0, 100, 100].map((amount) =>
+      client.propose(amount, { signal: all.signal }).catch(({ code }) => code),
+    );
+    all.abort();
+    const [unknown, dropped] = ['KONTIKI_OUTCOME_UNKNOWN', 'KONTIKI_PROPOSAL_DROPPED'];
+    expect(await Promise.all(calls)).toEqual([unknown, unknown, dropped, dropped]);
+    expect(await client.propose(1)).toBe(1);
+  });
+
+  it('never repeats in another session what may be applied, and opens one for those behind it', async () => {
+    const { leader } = await nodes.found(['a'], () => ({ ...served(), sessionWindow: 1, sessionsMax: 1 }));
+    let losesAnswer = false;
+    const dial: typeof nodes.network.dial = (to, hello, owner) => {
+      const receive = (message: Uint8Array) => {
+        if (losesAnswer) leader.session().then(() => channel.close('cut'));
+        else owner.receive(message);
+        losesAnswer = false;
+      };
+      const channel = nodes.network.dial(to, hello, { ...owner, receive });
+      return channel;
+    };
+    const client = connectTo(['a'], { doors: { dial } });
+    await client.propose(1);
+    losesAnswer = true;
+    const [lost, behind] = [client.propose(10), client.propose(100)];
+    await expect(lost).rejects.toMatchObject({ reason: 'session-gone', outcomeKnown: false });
+    expect(await behind).toBe(111);
+  });
+
   it('hears the refusal of the state machine, and what the cluster cannot take', async () => {
     class Careful extends Total {
       override apply(amount: number): number {

@@ -1,0 +1,108 @@
+import type { RequestOutcome } from '../node/clients/client-answer.ts';
+import { errorOf } from '../node/clients/client-failure.ts';
+import type { ClientRequest } from '../node/clients/client-request.ts';
+import { Closed, type KontikiError, NotLeader, OutcomeUnknown, Overloaded } from '../node/errors.ts';
+import type { Timers } from '../node/requests/common-timer.ts';
+import { Request, type RequestOptions } from '../node/requests/request.ts';
+import type { Asker, Outcome } from './replica-link.ts';
+
+export type Limits = RequestOptions & { readonly timeoutMs: number };
+
+/** What a replica made of a request, unless it failed. */
+export type Delivered = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
+
+/** An errand as its carrier sees it. */
+export interface Carried extends Asker {
+  readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
+  readonly timeoutMs: number;
+  what(): ClientRequest;
+  end(error: KontikiError): void;
+}
+
+export interface Carrier {
+  readonly timers: Timers;
+  readonly whyNoLeader: string;
+  /** The client is being closed: nothing is tried again. */
+  readonly isClosing: boolean;
+  carryAgain(errand: Carried, failures: number): void;
+  /** Nobody waits for it any more. */
+  forget(errand: Carried): void;
+}
+
+/**
+ * One call of a client, through one attempt after another, until one settles the matter or time is up. Only for what does no
+ * harm twice. It has one promise and one timer, however many attempts it takes: these cost more than all else of a call.
+ */
+export abstract class Errand<Value> implements Carried {
+  /** Its `inLog`: an attempt was sent, and has no outcome yet. */
+  readonly request: Request<Value>;
+  readonly timeoutMs: number;
+  /** An attempt that has ended may have had an effect. */
+  protected isDoubtful = false;
+  readonly #carrier: Carrier;
+  #failures = 0;
+  #lastFailure: KontikiError | null = null;
+
+  constructor(carrier: Carrier, limits: Limits, onEnded: () => void) {
+    this.#carrier = carrier;
+    this.timeoutMs = limits.timeoutMs;
+    this.request = new Request<Value>(
+      carrier.timers,
+      limits,
+      (isSent, why, cause) => this.givenUp(isSent, isSent ? why : `${why}; ${this.whatKeeps()}`, cause),
+      () => {
+        carrier.forget(this);
+        this.onSettled();
+        onEnded();
+      },
+    );
+  }
+
+  /** What the next attempt asks for. */
+  abstract what(): ClientRequest;
+
+  /** No attempt follows the one that ended so. */
+  abstract end(error: KontikiError): void;
+
+  onOutcome(outcome: Outcome): void {
+    if (this.request.settled) return;
+    this.request.inLog = false;
+    try {
+      if (outcome.kind === 'lost') this.#onFailed(new OutcomeUnknown(outcome.why));
+      else if (outcome.kind === 'failed') this.#onFailed(errorOf(outcome.failure));
+      else this.onDelivered(outcome);
+    } catch (error) {
+      this.request.fail(error);
+    }
+  }
+
+  /** What it throws, the call rejects with. */
+  protected abstract onDelivered(outcome: Delivered): void;
+
+  /** The error of a call whose time is up, or that was aborted. */
+  protected abstract givenUp(isSent: boolean, why: string, cause: unknown): KontikiError;
+
+  protected onSettled(): void {}
+
+  /** Why no attempt is under way. */
+  protected whatKeeps(): string {
+    const { whyNoLeader } = this.#carrier;
+    return this.#lastFailure === null
+      ? whyNoLeader
+      : `${whyNoLeader}; the last attempt ended so: ${this.#lastFailure.message}`;
+  }
+
+  #onFailed(error: KontikiError): void {
+    this.isDoubtful ||= !error.outcomeKnown;
+    this.#lastFailure = error;
+    this.#failures += 1;
+    if (this.#carrier.isClosing || !isPassing(error, this.isDoubtful)) this.end(error);
+    else this.#carrier.carryAgain(this, this.#failures);
+  }
+}
+
+/** A caller can wait while there is too much to do; but what may have been done already has to be found out. */
+function isPassing(error: KontikiError, isDoubtful: boolean): boolean {
+  if (error instanceof Overloaded) return isDoubtful;
+  return error instanceof NotLeader || error instanceof Closed || error instanceof OutcomeUnknown;
+}

@@ -1,0 +1,98 @@
+import type { ClientRequest } from '../node/clients/client-request.ts';
+import { type KontikiError, OutcomeUnknown, ProposalDropped, SessionExpired } from '../node/errors.ts';
+import { decodeRefusal } from '../node/sessions/kept-refusal.ts';
+import { refusalError } from '../node/sessions/refusal-error.ts';
+import { type Carrier, type Delivered, Errand, type Limits } from './errand.ts';
+import type { SessionWindow } from './session-window.ts';
+
+/** Whoever gives commands their places in a session. */
+export interface Placing<Result> {
+  readonly carrier: Carrier;
+  decode(result: Uint8Array): Result;
+  /** Gives it a place, now or later, and has it carried then. */
+  place(proposal: Proposal<Result>): void;
+  whyNoPlace(): string;
+  /** The cluster does not know it any more. */
+  onGone(session: SessionWindow): void;
+  /** It has no place any more, and waits for none. */
+  onLeft(proposal: Proposal<Result>): void;
+  onEnded(): void;
+}
+
+/**
+ * One command of a client. All its attempts have the same bytes and the same place in one session, so it is applied once
+ * (dissertation 6.3). It moves to another session only when each attempt in the first is known to have had no effect.
+ */
+export class Proposal<Result> extends Errand<Result> {
+  readonly #placing: Placing<Result>;
+  readonly #command: Uint8Array;
+  #session: SessionWindow | null = null;
+  #sequence = 0;
+
+  constructor(placing: Placing<Result>, command: Uint8Array, limits: Limits) {
+    super(placing.carrier, limits, placing.onEnded);
+    this.#placing = placing;
+    this.#command = command;
+  }
+
+  enter(session: SessionWindow): void {
+    this.#session = session;
+    this.#sequence = session.take();
+  }
+
+  what(): ClientRequest {
+    if (this.#session === null) throw new Error('a command was to be sent without a session');
+    const { id: session, lowestUnanswered } = this.#session;
+    return { kind: 'command', session, sequence: this.#sequence, lowestUnanswered, command: this.#command };
+  }
+
+  end(error: KontikiError): void {
+    this.request.fail(this.isDoubtful && error.outcomeKnown ? unknownAfter(error) : error);
+  }
+
+  protected onDelivered(outcome: Delivered): void {
+    if (outcome.kind === 'refused') this.#onRefused(outcome);
+    else if (outcome.kind !== 'applied') throw new Error(`a command was answered with ${outcome.kind}`);
+    else if (outcome.isRefusal) this.request.fail(decodeRefusal(outcome.payload));
+    else this.request.succeed(this.#decode(outcome.payload));
+  }
+
+  protected givenUp(isSent: boolean, why: string, cause: unknown): KontikiError {
+    return isSent || this.isDoubtful
+      ? new OutcomeUnknown(`the command may or may not be applied: ${why}`, { cause })
+      : new ProposalDropped(`the command was not proposed: ${why}`, { cause });
+  }
+
+  protected override onSettled(): void {
+    this.#session?.release(this.#sequence);
+    this.#placing.onLeft(this);
+  }
+
+  protected override whatKeeps(): string {
+    return this.#session === null ? this.#placing.whyNoPlace() : super.whatKeeps();
+  }
+
+  #onRefused(outcome: Extract<Delivered, { readonly kind: 'refused' }>): void {
+    const gone = outcome.reason === 'session-gone' ? this.#session : null;
+    if (gone !== null) this.#placing.onGone(gone);
+    if (gone === null || this.isDoubtful) throw refusalError(outcome, !this.isDoubtful);
+    this.#session = null;
+    this.#placing.place(this);
+  }
+
+  #decode(result: Uint8Array): Result {
+    try {
+      return this.#placing.decode(result);
+    } catch (error) {
+      const why = error instanceof Error ? error.message : String(error);
+      throw new SessionExpired('result-dropped', `what was kept of its result cannot be read: ${why}`, false);
+    }
+  }
+}
+
+function unknownAfter(error: KontikiError): OutcomeUnknown {
+  return new OutcomeUnknown(
+    `an earlier attempt may have been applied; the last one was not: ${error.message}`,
+    { cause: error },
+  );
+}

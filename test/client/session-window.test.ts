@@ -1,0 +1,27 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { SessionWindow } from '../../src/client/session-window.ts';
+
+it('the window of a session begins at the lowest sequence that is still wanted, in whatever order they end', () => {
+  fc.assert(
+    fc.property(
+      fc.integer({ min: 1, max: 6 }),
+      fc.array(fc.option(fc.nat(), { freq: 2 }), { size: 'medium' }),
+      (size, steps) => {
+        const window = new SessionWindow({ index: 1, salt: '0'.repeat(16) }, size);
+        const wanted: number[] = [];
+        let next = 1;
+        for (const step of steps) {
+          if (step !== null)
+            for (const sequence of wanted.splice(step % wanted.length, 1)) window.release(sequence);
+          else if (window.hasRoom) {
+            expect(window.take()).toBe(next);
+            wanted.push(next++);
+          }
+          const lowest = wanted[0] ?? next;
+          expect([window.lowestUnanswered, window.hasRoom]).toEqual([lowest, next < lowest + size]);
+        }
+      },
+    ),
+  );
+});
