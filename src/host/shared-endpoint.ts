@@ -88,7 +88,7 @@ export class SharedEndpoint {
         isUsed = true;
         this.#groups.set(group, local);
         if (local.resting !== undefined) this.#resting.set(group, local.resting);
-        this.#silence.watch();
+        this.#silence.watch(group);
       },
       // That of the endpoint is the storage's.
       setIdentity: () => {},
@@ -101,7 +101,7 @@ export class SharedEndpoint {
         clients.close();
         if (!this.#groups.delete(group)) return;
         this.#resting.delete(group);
-        this.#silence.watch();
+        this.#silence.watch(group);
         if (this.#peers.set(group, [])) this.#tellPeers();
       },
     };

@@ -44,11 +44,17 @@ export class Silence {
   readonly #led = new Map<GroupId, Led>();
   readonly #followed = new Map<GroupId, Followed>();
   readonly #heard = new Map<NodeId, Heard>();
+  /** Groups that do not rest, or may not any more. The others are not looked at while all hosts go on saying the same. */
+  readonly #stirring = new Set<GroupId>();
+  /** Since the last tick a host has said something else than before. */
+  #hasNews = false;
   /** What each host is told, until that changes. */
   #bodies: Map<NodeId, Uint8Array> | null = null;
   #timer: TimerHandle | null = null;
   /** The shortest between two heartbeats of any group. */
   #intervalMs = Number.POSITIVE_INFINITY;
+  /** The longest for which any group bears the silence of a host. */
+  #patienceMs = 0;
   /** Time is counted in them: after a pause of this process the words of others wait to be read, and nobody was silent. */
   #ticks = 0;
 
@@ -57,10 +63,18 @@ export class Silence {
     this.#actions = actions;
   }
 
-  /** Called when a group was opened or closed. */
-  watch(): void {
+  /** Called when the group was opened or closed. */
+  watch(group: GroupId): void {
+    this.#stirring.add(group);
+    this.#actions
+      .replicas()
+      .get(group)
+      ?.onStirred(() => this.#stirring.add(group));
     const replicas = [...this.#actions.replicas().values()];
     this.#intervalMs = Math.min(...replicas.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs));
+    this.#patienceMs = Math.max(0, ...replicas.map(({ electionTimeoutMinMs }) => electionTimeoutMinMs));
+    // Patience is counted in ticks, which may be of another length now.
+    this.#hasNews = true;
     if (this.#timer === null) this.#arm();
   }
 
@@ -90,6 +104,7 @@ export class Silence {
     const isSame = last !== undefined && Buffer.compare(last.body, body) === 0;
     const word = isSame ? last : parseWord(body);
     if (word === null) return;
+    this.#hasNews ||= !isSame;
     const { led, followed } = word;
     // What arrives is a view of something larger.
     const kept = isSame ? last.body : Uint8Array.from(body);
@@ -99,16 +114,35 @@ export class Silence {
   #tick(intervalMs: number): void {
     this.#ticks += 1;
     const replicas = this.#actions.replicas();
-    for (const group of [...this.#led.keys(), ...this.#followed.keys()]) {
-      if (!replicas.has(group)) this.#forget(group);
+    if (this.#hasNews || this.#isAnyHostLate(intervalMs)) {
+      for (const group of replicas.keys()) this.#stirring.add(group);
     }
-    for (const [group, replica] of replicas) {
-      const patience = Math.max(2, Math.floor(replica.electionTimeoutMinMs / intervalMs));
-      if (this.#followed.has(group)) this.#follow(group, replica, patience, intervalMs);
-      else this.#lead(group, replica, patience, intervalMs);
+    // A tick that was set before the interval changed says nothing of those after it.
+    this.#hasNews = intervalMs !== this.#intervalMs;
+    for (const group of this.#stirring) {
+      const replica = replicas.get(group);
+      if (replica === undefined) this.#forget(group);
+      else this.#look(group, replica, intervalMs);
+      if (replica === undefined || replica.rests) this.#stirring.delete(group);
     }
-    this.#takeOffers(replicas);
+    if (this.#stirring.size > 0) this.#takeOffers(replicas);
     this.#speak();
+  }
+
+  /** Whether the patience of some group may run out with this tick. Later nothing rests on that host any more. */
+  #isAnyHostLate(intervalMs: number): boolean {
+    const last = patienceOf(this.#patienceMs, intervalMs) + 1;
+    for (const host of this.#heard.keys()) {
+      const unheard = this.#unheardTicks(host);
+      if (unheard > PATIENCE_MIN && unheard <= last) return true;
+    }
+    return false;
+  }
+
+  #look(group: GroupId, replica: RestingReplica, intervalMs: number): void {
+    const patience = patienceOf(replica.electionTimeoutMinMs, intervalMs);
+    if (this.#followed.has(group)) this.#follow(group, replica, patience, intervalMs);
+    else this.#lead(group, replica, patience, intervalMs);
   }
 
   #lead(group: GroupId, replica: RestingReplica, patience: number, intervalMs: number): void {
@@ -208,6 +242,12 @@ function isSameOffer(one: Pick<Led, 'still' | 'members'>, other: Pick<Led, 'stil
   return isSameStillness(one.still, other.still) && one.members.join(' ') === other.members.join(' ');
 }
 
+/** In ticks. */
+function patienceOf(electionTimeoutMinMs: number, intervalMs: number): number {
+  return Math.max(PATIENCE_MIN, Math.floor(electionTimeoutMinMs / intervalMs));
+}
+
+const PATIENCE_MIN = 2;
 const NOTHING = encodeWord({ led: new Map(), followed: new Map() });
 /** So long a group is idle before it falls silent. */
 const IDLE_TICKS = 10;

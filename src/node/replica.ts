@@ -90,6 +90,7 @@ export class Replica {
   #lastState: RaftState | null = null;
   #drainScheduled = false;
   #isDraining = false;
+  #tellStirred = (): void => {};
   /** Why it has to stop once the drain under way is done. */
   #stopAfterDrain: Error | null = null;
   /** undefined while running; then why it stopped, null for a plain close. */
@@ -165,6 +166,9 @@ export class Replica {
           this.#settings.raft,
           () => this.boot?.core ?? null,
           (give) => this.#input(give),
+          (callback) => {
+            this.#tellStirred = callback;
+          },
         ),
       });
     } catch (error) {
@@ -339,6 +343,7 @@ export class Replica {
       this.#parts.reads.flush();
       return;
     }
+    this.#tellStirred();
     this.#isDraining = true;
     try {
       this.#drainOf(running);
@@ -473,6 +478,7 @@ export class Replica {
   #leaveBoot(): void {
     const running = this.#running;
     this.#running = null;
+    this.#tellStirred();
     this.#timer.disarm();
     running?.end();
     this.#parts.stamps.look(null);

@@ -8,10 +8,12 @@ export function restingReplica(
   { heartbeatIntervalMs, electionTimeoutMinMs }: RaftOptions,
   core: () => Raft | null,
   input: (give: (now: number, core: Raft) => void) => void,
+  onStirred: RestingReplica['onStirred'],
 ): RestingReplica {
   return {
     heartbeatIntervalMs,
     electionTimeoutMinMs,
+    onStirred,
     get rests() {
       return core()?.state.rests === true;
     },

@@ -75,6 +75,8 @@ export interface RestingReplica {
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMinMs: number;
   readonly rests: boolean;
+  /** Calls back whenever it may have ceased to rest, so that nobody has to keep asking. There is one such callback. */
+  onStirred(callback: () => void): void;
   /** Leader of an idle group that does not rest yet: how things stand, and who else has to rest before. Else null. */
   offer(): { readonly still: Stillness; readonly members: readonly NodeId[] } | null;
   rest(): void;

@@ -2,13 +2,13 @@ import type { Histogram } from '../../metrics/histogram.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 
 interface Slot {
-  from: Index;
-  to: Index;
-  term: Term;
+  readonly from: Index;
+  readonly to: Index;
+  readonly term: Term;
   /** How many of the entries count. */
-  count: number;
+  readonly count: number;
   /** When they began to wait; milliseconds. */
-  since: number;
+  readonly since: number;
 }
 
 const SLOTS = 256;
@@ -22,7 +22,7 @@ const SLOTS = 256;
  */
 export class EntryTimes {
   readonly #histogram: Histogram;
-  /** A ring of slots that are used again and again; made when the first is needed. */
+  /** A ring, which grows no further than it is used: a process may have thousands that are idle. */
   #slots: Slot[] = [];
   #head = 0;
   #size = 0;
@@ -36,11 +36,11 @@ export class EntryTimes {
   }
 
   /** A batch begins to wait. Whatever else was waiting from its first entry on has been overwritten. */
-  begin(batch: Readonly<Slot>): void {
-    if (this.#slots.length === 0) this.#slots = Array.from({ length: SLOTS }, emptySlot);
+  begin(batch: Slot): void {
     while (this.#size > 0 && this.#at(this.#size - 1).to >= batch.from) this.#size -= 1;
     if (this.#size === SLOTS) this.#shareSlots();
-    Object.assign(this.#at(this.#size), batch);
+    if (this.#size === 0) this.#head = 0;
+    this.#slots[(this.#head + this.#size) % SLOTS] = batch;
     this.#size += 1;
   }
 
@@ -73,9 +73,8 @@ export class EntryTimes {
       const last = shared.at(-1);
       if (!isShared && last?.term === slot.term) {
         const count = last.count + slot.count;
-        last.since = (last.since * last.count + slot.since * slot.count) / count;
-        last.count = count;
-        last.to = slot.to;
+        const since = (last.since * last.count + slot.since * slot.count) / count;
+        shared[shared.length - 1] = { from: last.from, to: slot.to, term: slot.term, count, since };
         isShared = true;
       } else {
         shared.push(slot);
@@ -85,7 +84,7 @@ export class EntryTimes {
     if (shared.length === SLOTS) shared.shift();
     this.#head = 0;
     this.#size = shared.length;
-    this.#slots = [...shared, ...Array.from({ length: SLOTS - shared.length }, emptySlot)];
+    this.#slots = shared;
   }
 
   #at(position: number): Slot {
@@ -94,5 +93,3 @@ export class EntryTimes {
     return slot;
   }
 }
-
-const emptySlot = (): Slot => ({ from: 0, to: 0, term: 0, count: 0, since: 0 });
