@@ -10,7 +10,6 @@ const close = promisify(fs.close);
 const read = promisify(fs.read);
 const fstat = promisify(fs.fstat);
 const ftruncate = promisify(fs.ftruncate);
-const fdatasync = promisify(fs.fdatasync);
 const fsync = promisify(fs.fsync);
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
@@ -18,8 +17,8 @@ const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 /** Node refuses 2 GiB. */
 const AT_ONCE_BYTES = 1024 * 1024 * 1024;
 
-/** Four times as many were no better, and the write that brings them takes longer. */
-const ZEROS_AHEAD_BYTES = 256 * 1024;
+/** Twice as many were no better, and the write that brings them takes longer. */
+const ZEROS_AHEAD_BYTES = 1024 * 1024;
 
 /** The machine's file system. */
 export function nodeDisk(): Disk {
@@ -111,7 +110,9 @@ class NodeFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return fdatasync(this.#fd);
+    return new Promise((done, failed) =>
+      fs.fdatasync(this.#fd, (error) => (error === null ? done() : failed(error))),
+    );
   }
 
   close(): Promise<void> {

@@ -39,11 +39,17 @@ export function mistakeIn(request: WriteRequest, log: LogOutline): string | null
 export function mistakeInOrder(entries: readonly Entry[], after: LogPosition): string | null {
   let { index, term } = after;
   for (const entry of entries) {
-    if (entry.index !== index + 1) return `entry ${entry.index} was handed over where ${index + 1} follows`;
-    if (entry.term < term) return `entry ${entry.index} of term ${entry.term} follows one of term ${term}`;
+    if (entry.index !== index + 1 || entry.term < term) return outOfOrder(entry, { index, term });
     ({ index, term } = entry);
   }
   return null;
+}
+
+/** Apart from the loop, where V8 would make a text of each index beforehand. */
+function outOfOrder(entry: Entry, { index, term }: LogPosition): string {
+  return entry.index === index + 1
+    ? `entry ${entry.index} of term ${entry.term} follows one of term ${term}`
+    : `entry ${entry.index} was handed over where ${index + 1} follows`;
 }
 
 function mistakeInFloor(

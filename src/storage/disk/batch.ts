@@ -2,7 +2,7 @@ import type { HardState } from '../../raft/effect.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { entryBytes } from '../../raft/log/entry-size.ts';
 import type { WriteRequest } from '../contract.ts';
-import { type PackedBody, packCompressed, packPlain } from './block.ts';
+import { type BlockMemory, type PackedBody, packCompressed, packPlain } from './block.ts';
 import type { Compression } from './compression.ts';
 import type { GroupLog } from './group-log.ts';
 
@@ -29,13 +29,10 @@ export interface Draft {
 /** Writes that wait for one commit, which they will share. */
 export class Batch {
   readonly writes: PendingWrite[] = [];
+  readonly drafts: Draft[] = [];
   readonly #drafts = new Map<GroupLog, Draft>();
   #bytes = 0;
   #hasFloor = false;
-
-  get drafts(): readonly Draft[] {
-    return [...this.#drafts.values()];
-  }
 
   /** Nothing can join it any more. */
   get isFull(): boolean {
@@ -62,6 +59,7 @@ export class Batch {
     if (draft === undefined) {
       draft = { log, firstIndex: null, entries: [], hardState: null, body: null };
       this.#drafts.set(log, draft);
+      this.drafts.push(draft);
     }
     draft.firstIndex ??= cutFrom ?? entries[0]?.index ?? null;
     for (const entry of entries) {
@@ -73,10 +71,10 @@ export class Batch {
   }
 
   /** Encodes and compresses what is to be stored, once; nothing may be added any more. What fails, fails the commit. */
-  pack(compression: Compression): void {
-    for (const draft of this.#drafts.values()) {
+  pack(compression: Compression, take?: BlockMemory): void {
+    for (const draft of this.drafts) {
       if (draft.firstIndex === null || draft.body !== null) continue;
-      const body = pack(draft, compression);
+      const body = pack(draft, compression, take);
       // The commit may never come, and then nobody waits for it.
       if (body instanceof Promise) body.catch(() => {});
       draft.body = body;
@@ -88,11 +86,12 @@ export class Batch {
 export function pack(
   { log, entries }: { readonly log: GroupLog; readonly entries: readonly Entry[] },
   compression: Compression,
+  take?: BlockMemory,
 ): PackedBody | Promise<PackedBody> {
   const compress = compression.of(log.group);
   if (compress !== null) return packCompressed(log.group, entries, compress);
   try {
-    return packPlain(log.group, entries);
+    return packPlain(log.group, entries, take);
   } catch (error) {
     return Promise.reject(error);
   }

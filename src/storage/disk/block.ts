@@ -39,9 +39,12 @@ export type CompressBody = (
   raw: Buffer,
 ) => Promise<{ readonly codec: CodecName; readonly body: Uint8Array } | null>;
 
+/** Gives so many bytes, with whatever was there. */
+export type BlockMemory = (length: number) => Buffer;
+
 /** Entries without compression, in one buffer and one copy of each payload. */
-export function packPlain(group: GroupId, entries: readonly Entry[]): PackedBody {
-  return packed(entries, 'none', written(group, entries));
+export function packPlain(group: GroupId, entries: readonly Entry[], take?: BlockMemory): PackedBody {
+  return packed(entries, 'none', written(group, entries, take));
 }
 
 /** Entries compressed, if that pays. */
@@ -151,13 +154,17 @@ interface WrittenBody {
   readonly start: number;
 }
 
-function written(group: GroupId, entries: readonly Entry[]): WrittenBody {
+function written(
+  group: GroupId,
+  entries: readonly Entry[],
+  take: BlockMemory = Buffer.allocUnsafe,
+): WrittenBody {
   const payloads = entries.map(encodeEntryPayload);
   // A copy has room for itself alone: see `parseHeader`.
   const runs = runsOf(entries).slice();
   const start = headerLength(group, runs.length);
   const rawLength = bodyLengthOf(payloads);
-  const bytes = Buffer.allocUnsafe(start + rawLength);
+  const bytes = take(start + rawLength);
   writeBody(bytes, start, entries, payloads);
   return { runs, rawLength, bytes, start };
 }
@@ -193,10 +200,13 @@ function writeBody(
   payloads: readonly Uint8Array[],
 ): void {
   let at = start;
-  for (const [position, entry] of entries.entries()) {
+  let position = 0;
+  const view = new DataView(target.buffer, target.byteOffset, target.length);
+  for (const entry of entries) {
     const payload = payloads[position] ?? new Uint8Array(0);
-    target.writeUInt8(kinds.indexOf(entry.kind), at);
-    target.writeUInt32LE(payload.length, at + 1);
+    position += 1;
+    view.setUint8(at, kinds.indexOf(entry.kind));
+    view.setUint32(at + 1, payload.length, true);
     target.set(payload, at + ENTRY_HEAD_BYTES);
     at += ENTRY_HEAD_BYTES + payload.length;
   }

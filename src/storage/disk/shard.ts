@@ -7,6 +7,7 @@ import { mistakeInRepair } from '../repair-mistake.ts';
 import type { Backend } from './backends/backend.ts';
 import { Batch, type Draft, type PendingWrite, pack } from './batch.ts';
 import { type BlockPlace, type SealedBlock, seal, sealPlain } from './block.ts';
+import { CommitMemory } from './commit-memory.ts';
 import { Compression } from './compression.ts';
 import { describeHoles } from './describe-verdict.ts';
 import { type EmptiedShard, emptyFiles, type Fill } from './empty-files.ts';
@@ -41,6 +42,8 @@ export class Shard implements LogShard, EmptiedShard {
   readonly backend: Backend;
   readonly #host: ShardHost;
   readonly #compression: Compression;
+  /** Of the batch whose turn it is. What is packed ahead has its own. */
+  readonly #memory: CommitMemory | null;
   /** In the order of their turns; writes may join the last one. */
   #queue: (Batch | PendingFill)[] = [];
   /** Writes of the commit that is being made. */
@@ -54,6 +57,7 @@ export class Shard implements LogShard, EmptiedShard {
   constructor(backend: Backend, host: ShardHost) {
     this.backend = backend;
     this.#host = host;
+    this.#memory = backend.copiesBlocks ? new CommitMemory() : null;
     this.#compression = new Compression(host.codec, host.work);
   }
 
@@ -248,9 +252,10 @@ export class Shard implements LogShard, EmptiedShard {
     const requests = requestsOf(turn);
     this.#underWay = requests.length;
     try {
-      if (turn instanceof Batch) turn.pack(this.#compression);
+      if (turn instanceof Batch) turn.pack(this.#compression, this.#memory?.take);
       this.#packAhead();
       const tell = await this.inTurn(() => (turn instanceof Batch ? this.#commit(turn) : turn.make()));
+      this.#memory?.release();
       // Another shard may have failed meanwhile; this is durable all the same.
       this.#underWay = 0;
       tell();
@@ -264,13 +269,13 @@ export class Shard implements LogShard, EmptiedShard {
   async #commit({ drafts, writes }: Batch): Promise<() => void> {
     // A block of a term is submitted only after that term's hard state is durable: a block ahead of the
     // hard state then proves that the hard state was lost, and a vote is never guessed.
-    const saving = drafts.flatMap(({ log, hardState }) =>
-      hardState === null ? [] : [this.#host.saveHardState(log.group, hardState)],
-    );
+    const saving: Promise<void>[] = [];
+    for (const { log, hardState } of drafts) {
+      if (hardState !== null) saving.push(this.#host.saveHardState(log.group, hardState));
+    }
     if (saving.length > 0) await (saving.length === 1 ? saving[0] : Promise.all(saving));
     for (const { log, hardState } of drafts) log.hardState = hardState ?? log.hardState;
-    const begun = drafts.map(({ log }) => log).filter(({ openRecord }) => openRecord !== null);
-    if (begun.length > 0) await this.begin(begun);
+    if (drafts.some(({ log }) => log.openRecord !== null)) await this.begin(drafts.map(({ log }) => log));
     const sealed = await this.#seal(drafts);
     if (sealed.length > 0) await this.#append(sealed);
     for (const { log, request } of writes) {

@@ -35,6 +35,8 @@ export interface HeldFile {
 
 /** Keeps the blocks of one shard. One append is under way at a time. */
 export interface Backend {
+  /** Once an append has resolved, the bytes that it was given may be overwritten. */
+  readonly copiesBlocks: boolean;
   /** Everything there; first, and once. It changes nothing. */
   scan(options: ScanOptions): Promise<Scan>;
   /** Makes what the scan read durable, whatever became of the syncs of earlier runs. Before any append. */

@@ -36,6 +36,8 @@ interface Segment {
 
 /** Zeros are written ahead for at least so many commits like the present one: for fewer they cost more than they save. */
 const COMMITS_AHEAD = 8;
+/** Nor for larger ones than this: each of their bytes would be written twice, and nothing gained. */
+const SMALL_COMMIT_BYTES = 32 * 1024;
 
 /**
  * Append-only segment files. Blocks stand one after another, each saying how long it is; one commit is
@@ -48,6 +50,7 @@ const COMMITS_AHEAD = 8;
  * are cut off when the segment is closed or followed by another; those of a run that was killed, before the next commit.
  */
 export class FilesBackend implements Backend {
+  readonly copiesBlocks = true;
   readonly #disk: Disk;
   readonly #directory: string;
   /** What the checksums of this storage's blocks begin with. */
@@ -62,6 +65,8 @@ export class FilesBackend implements Backend {
   readonly #lowest = new Map<GroupId, number>();
   /** Files of removed segments. */
   readonly #closing = new Set<Promise<void>>();
+  /** For a commit and the zeros behind it; all zeros between two of those. */
+  #zeros = Buffer.alloc(0);
   #lastName = 0;
   #needsSegment = true;
   /** Where the last commit stands, in the last segment that has one; null when there is none, or it is synced for sure. */
@@ -135,6 +140,8 @@ export class FilesBackend implements Backend {
     const bytes =
       blocks.length === 1 && only !== undefined ? only.bytes : Buffer.concat(blocks.map((b) => b.bytes));
     let offset = segment.size;
+    // Whether the file's length is durable is not known of an earlier run, so nothing is written within it.
+    if (segment.hasOldZeros) await cutZeros(segment);
     await this.#write(segment, bytes);
     const syncing = segment.file.sync();
     const locations = blocks.map(({ bytes: { length } }) => {
@@ -263,23 +270,27 @@ export class FilesBackend implements Backend {
   }
 
   /** Not durable before the sync that follows. */
-  async #write(segment: Segment, bytes: Buffer): Promise<void> {
-    // Whether the file's length is durable is not known of an earlier run, so nothing is written within it.
-    if (segment.hasOldZeros) await cutZeros(segment);
+  #write(segment: Segment, bytes: Buffer): Promise<void> {
     const { file, size, zeroedTo } = segment;
     const end = size + bytes.length;
     const ahead = Math.min(this.#disk.zerosAheadBytes ?? 0, this.#segmentBytes - end);
-    if (end <= zeroedTo || bytes.length * COMMITS_AHEAD > ahead) {
-      await file.write(size, bytes);
-      return;
-    }
+    const isSmall = bytes.length <= SMALL_COMMIT_BYTES && bytes.length * COMMITS_AHEAD <= ahead;
+    if (end <= zeroedTo || !isSmall) return file.write(size, bytes);
     segment.zeroedTo = end + ahead;
+    return this.#writeWithZeros(segment, bytes);
+  }
+
+  async #writeWithZeros({ file, size, zeroedTo }: Segment, bytes: Buffer): Promise<void> {
+    if (this.#zeros.length < zeroedTo - size) this.#zeros = Buffer.alloc(zeroedTo - size);
+    this.#zeros.set(bytes);
     try {
-      await file.write(size, Buffer.concat([bytes], segment.zeroedTo - size));
+      await file.write(size, this.#zeros.subarray(0, zeroedTo - size));
     } catch (error) {
       // A disk that has no room for the zeros may have it for the commit.
       if (!isForWantOfSpace(error)) throw error;
       await file.write(size, bytes);
+    } finally {
+      this.#zeros.fill(0, 0, bytes.length);
     }
   }
 

@@ -28,6 +28,8 @@ const COMPACT_EACH_BYTES = 32 * 1024 * 1024;
  * back is kept outside of it, and a block that is not what its key says counts as changed.
  */
 export class LevelBackend implements Backend {
+  /** A database in memory may keep the very bytes. */
+  readonly copiesBlocks = false;
   readonly #directory: string;
   readonly #disk: Disk;
   readonly #openDatabase: OpenDatabase;

@@ -50,6 +50,7 @@ export function puttingAsideFirst(found: Backend | null, replace: () => Promise<
     return replacing;
   };
   return {
+    copiesBlocks: false,
     scan: async () => unreadableShard('it was scanned before'),
     settle: async () => current?.settle(),
     append: async (blocks, meanwhile) => (await replaced()).append(blocks, meanwhile),

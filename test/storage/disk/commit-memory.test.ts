@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+import { CommitMemory } from '../../../src/storage/disk/commit-memory.ts';
+
+it('blocks of one commit never share bytes, whether they fit or not, and the next commit has the same memory', () => {
+  const memory = new CommitMemory();
+  const commit = (lengths: number[]) => {
+    const blocks = lengths.map((length, at) => memory.take(length).fill(at + 1));
+    expect(blocks).toEqual(lengths.map((length, at) => Buffer.alloc(length, at + 1)));
+    memory.release();
+    return blocks[0]?.buffer;
+  };
+  commit([100]);
+  commit([100, 100, 1, 9000]);
+  expect(commit([9000, 10])).toBe(commit([9000]));
+});
