@@ -104,6 +104,13 @@ export class Applier<Command, Result> {
     return outcome;
   }
 
+  /** The same, after whatever else this turn has begun. */
+  applySoon(entries: readonly Entry[]): Promise<void> {
+    const outcome = this.#goOn(entries, 0);
+    this.#running = outcome.catch(() => {});
+    return outcome;
+  }
+
   /**
    * Replaces the state by that of a snapshot, which is ahead of it unless it is torn; only while nothing is
    * being applied.

@@ -22,6 +22,9 @@ export interface BootActions {
   isOver(): boolean;
 }
 
+/** Fewer entries are applied in about the time that another turn of the event loop takes. */
+const WORTH_A_TURN = 16;
+
 type StorageEffect = Exclude<Effect, { readonly kind: 'send' | 'event' | 'read-granted' }>;
 
 /**
@@ -30,7 +33,10 @@ type StorageEffect = Exclude<Effect, { readonly kind: 'send' | 'event' | 'read-g
  */
 export class BootWork {
   readonly #boot: Boot;
-  readonly #applier: Pick<Applier<unknown, unknown>, 'apply' | 'appliedIndex' | 'idle' | 'restore'>;
+  readonly #applier: Pick<
+    Applier<unknown, unknown>,
+    'apply' | 'applySoon' | 'appliedIndex' | 'idle' | 'restore'
+  >;
   readonly #taker: SnapshotTaker;
   readonly #actions: BootActions;
   readonly #receiver: SnapshotReceiver;
@@ -38,7 +44,7 @@ export class BootWork {
 
   constructor(
     boot: Boot,
-    applier: Pick<Applier<unknown, unknown>, 'apply' | 'appliedIndex' | 'idle' | 'restore'>,
+    applier: Pick<Applier<unknown, unknown>, 'apply' | 'applySoon' | 'appliedIndex' | 'idle' | 'restore'>,
     taker: SnapshotTaker,
     watch: StallWatch,
     actions: BootActions,
@@ -161,7 +167,10 @@ export class BootWork {
       this.#applyFromStorage(from, to);
       return;
     }
-    const outcome = this.#applier.apply(cached);
+    // A follower hears of a commit with the next entries, and its leader waits for their write: the disk begins first.
+    const { role, writes } = this.#boot.core.state;
+    const writesFirst = role !== 'leader' && writes.length > 0 && cached.length >= WORTH_A_TURN;
+    const outcome = writesFirst ? this.#applier.applySoon(cached) : this.#applier.apply(cached);
     if (outcome === undefined) {
       this.#applied(to);
       return;
