@@ -39,9 +39,18 @@ function codecWith<Value>(packer: ValuePacker): CommandCodec<Value> {
   const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });
   return {
     encode: (value) => packer.pack(value),
-    decode: (bytes) => (unpackedBytes(bytes) ?? unpackr.unpack(bufferOf(bytes))) as Value,
+    decode: (bytes) => (unpackedBytes(bytes) ?? unpack(unpackr, bytes)) as Value,
   };
 }
+
+/** msgpackr prepares each buffer that is new to it, which takes longer than to unpack a small value. So those go through one. */
+function unpack(unpackr: Unpackr, bytes: Uint8Array): unknown {
+  if (bytes.length > passage.length) return unpackr.unpack(bufferOf(bytes));
+  passage.set(bytes);
+  return unpackr.unpack(passage, bytes.length);
+}
+
+const passage = Buffer.alloc(4096);
 
 /** The same for bytes that somebody else sends. @throws RangeError from `decode` when they are no value of this codec's. */
 export function foreignMsgpackCodec<Value>(): CommandCodec<Value> {

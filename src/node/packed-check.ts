@@ -11,15 +11,15 @@ export function checkPacked(bytes: Uint8Array): void {
 }
 
 class PackedReader {
-  readonly #view: DataView;
+  readonly #bytes: Uint8Array;
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#bytes = bytes;
   }
 
   get left(): number {
-    return this.#view.byteLength - this.#at;
+    return this.#bytes.length - this.#at;
   }
 
   value(depth: number): void {
@@ -31,13 +31,13 @@ class PackedReader {
     else if (tag < 0xc0) this.#skip(tag & 0x1f);
     else if (tag >= 0xde) this.#values(2 * this.#uint(tag === 0xde ? 2 : 4), depth);
     else if (tag >= 0xdc) this.#values(this.#uint(tag === 0xdc ? 2 : 4), depth);
-    else if (tag >= 0xd9) this.#skip(this.#uint(2 ** (tag - 0xd9)));
-    else if (tag >= 0xd4) this.#extension(2 ** (tag - 0xd4), depth);
-    else if (tag >= 0xd0) this.#skip(2 ** (tag - 0xd0));
-    else if (tag >= 0xcc) this.#skip(2 ** (tag - 0xcc));
+    else if (tag >= 0xd9) this.#skip(this.#uint(1 << (tag - 0xd9)));
+    else if (tag >= 0xd4) this.#extension(1 << (tag - 0xd4), depth);
+    else if (tag >= 0xd0) this.#skip(1 << (tag - 0xd0));
+    else if (tag >= 0xcc) this.#skip(1 << (tag - 0xcc));
     else if (tag >= 0xca) this.#skip(tag === 0xca ? 4 : 8);
-    else if (tag >= 0xc7) this.#extension(this.#uint(2 ** (tag - 0xc7)), depth);
-    else if (tag >= 0xc4) this.#skip(this.#uint(2 ** (tag - 0xc4)));
+    else if (tag >= 0xc7) this.#extension(this.#uint(1 << (tag - 0xc7)), depth);
+    else if (tag >= 0xc4) this.#skip(this.#uint(1 << (tag - 0xc4)));
     else if (tag === 0xc1) throw new RangeError('it has a byte that stands for nothing');
   }
 
@@ -55,10 +55,10 @@ class PackedReader {
   }
 
   #uint(length: number): number {
-    const at = this.#at;
     this.#skip(length);
-    if (length === 1) return this.#view.getUint8(at);
-    return length === 2 ? this.#view.getUint16(at) : this.#view.getUint32(at);
+    let value = 0;
+    for (let at = this.#at - length; at < this.#at; at += 1) value = value * 256 + (this.#bytes[at] ?? 0);
+    return value;
   }
 
   #skip(length: number): void {

@@ -351,6 +351,7 @@ export class RaftNode<Command, Result, Query, Answer>
       encode: (command) => proposer.encode(command),
       fitting: (payload) => proposer.fitting(payload),
       attempt: (record, options) => sessions.attempt(record, options),
+      checked: (record, outcome) => sessions.checked(record, outcome),
     });
     const clients = new ClientService(served);
     this.#clients = clients;

@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { types } from 'node:util';
 import { shown } from '../raft/option-mistakes.ts';
 import { ByteWriter, type SizeTags, type TakeMemory } from '../transport/byte-writer.ts';
@@ -103,7 +104,9 @@ export class ValuePacker {
     else if (prototype === Buffer.prototype) {
       this.#writer.sized(BYTES, (value as Buffer).length);
       this.#writer.bytes(value as Buffer);
-    } else this.#instance(value, depth, prototype);
+    } else if (prototype === Uint8Array.prototype && ArrayBuffer.isView(value))
+      this.#binary(value as Uint8Array, 1);
+    else this.#instance(value, depth, prototype);
   }
 
   #properties(value: object, depth: number): void {
@@ -143,7 +146,7 @@ export class ValuePacker {
     if (type === 'Object' && Object.getPrototypeOf(prototype) === null) this.#properties(value, depth);
     else if (type === 'Array' && Array.isArray(value)) this.#array(value, depth);
     else if (binary !== undefined && (ArrayBuffer.isView(value) || types.isArrayBuffer(value))) {
-      this.#binary(value, binary);
+      this.#binary(bytesOf(value), binary);
     } else if (Object.keys(value).length > 0) this.#refuseInstance(value, depth, type);
     else if (type === 'Date' && types.isDate(value)) this.#date(value);
     else if (type === 'Set' && types.isSet(value)) {
@@ -165,10 +168,7 @@ export class ValuePacker {
     } else this.#refuseInstance(value, depth, type);
   }
 
-  #binary(value: ArrayBufferView | ArrayBuffer, type: number): void {
-    const bytes = ArrayBuffer.isView(value)
-      ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
-      : new Uint8Array(value);
+  #binary(bytes: Uint8Array, type: number): void {
     this.#writer.sized(EXTENSION, 1 + bytes.length);
     this.#writer.tagged8(0x74, type);
     this.#writer.bytes(bytes);
@@ -242,6 +242,12 @@ export function isPackedBytes(packed: Uint8Array): boolean {
   const length = head === undefined ? null : lengthOfBytes(packed, head);
   // The shortest head that holds the length, which counts a byte more.
   return length !== null && head === (length < 0xff ? 2 : length < 0xffff ? 3 : 5);
+}
+
+function bytesOf(value: ArrayBufferView | ArrayBuffer): Uint8Array {
+  return ArrayBuffer.isView(value)
+    ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+    : new Uint8Array(value);
 }
 
 function twosComplement(value: bigint, words: number): Buffer {

@@ -1,3 +1,5 @@
+import { Buffer } from 'node:buffer';
+
 /** Gives so many bytes, with whatever was there. */
 export type TakeMemory = (length: number) => Buffer;
 
@@ -31,7 +33,7 @@ export class ByteWriter {
   /** What was written. */
   copy(): Buffer {
     const copy = this.#take(this.#length);
-    this.#buffer.copy(copy, 0, 0, this.#length);
+    this.#copyTo(copy, 0);
     return copy;
   }
 
@@ -40,7 +42,7 @@ export class ByteWriter {
     let length = headroomBytes + this.#length;
     for (const payload of payloads) length += payload.length;
     const bytes = Buffer.allocUnsafe(length);
-    this.#buffer.copy(bytes, headroomBytes, 0, this.#length);
+    this.#copyTo(bytes, headroomBytes);
     let at = headroomBytes + this.#length;
     for (const payload of payloads) {
       bytes.set(payload, at);
@@ -123,18 +125,26 @@ export class ByteWriter {
     this.#buffer.set(bytes, at);
   }
 
+  #copyTo(target: Uint8Array, offset: number): void {
+    const buffer = this.#buffer;
+    const length = this.#length;
+    if (length > FEW_BYTES) target.set(new Uint8Array(buffer.buffer, 0, length), offset);
+    else for (let at = 0; at < length; at += 1) target[offset + at] = buffer[at] ?? 0;
+  }
+
   /** A tag and the text behind it, if that is ASCII; else nothing, and false is returned. Quick for short ones. */
   #taggedAscii(tag: number, text: string): boolean {
     const { length } = text;
     const at = this.#claim(1 + length);
-    this.#buffer[at] = tag;
+    const buffer = this.#buffer;
+    buffer[at] = tag;
     for (let i = 0; i < length; i += 1) {
       const code = text.charCodeAt(i);
       if (code > 0x7f) {
         this.#length = at;
         return false;
       }
-      this.#buffer[at + 1 + i] = code;
+      buffer[at + 1 + i] = code;
     }
     return true;
   }
@@ -154,6 +164,8 @@ export class ByteWriter {
 
 const TEXT: SizeTags = { in8: 0xd9, in16: 0xda, in32: 0xdb };
 const UNSIGNED: SizeTags = { in8: 0xcc, in16: 0xcd, in32: 0xce };
+/** They are copied one by one in less time than a view of them is made. */
+const FEW_BYTES = 64;
 const BUFFER_BYTES = 8 * 1024;
 /** One that grew beyond it is not held on to. */
 const BUFFER_BYTES_KEPT = 1024 * 1024;

@@ -24,15 +24,12 @@ export function encodeFrame(body: Uint8Array): Uint8Array {
  * @param rest - what of the body stands elsewhere, and leaves behind the frame.
  */
 export function sealFrame(frame: Uint8Array, rest: readonly Uint8Array[] = []): void {
-  const view = new DataView(frame.buffer, frame.byteOffset, frameHeadBytes);
-  view.setUint32(
-    0,
-    rest.reduce((sum, { length }) => sum + length, frame.length - frameHeadBytes),
-  );
-  view.setUint32(
-    4,
-    rest.reduce((sum, piece) => crc32(piece, sum), checksum(frame)),
-  );
+  let length = frame.length - frameHeadBytes;
+  for (const piece of rest) length += piece.length;
+  writeUint32(frame, 0, length);
+  let sum = checksum(length, frame.subarray(frameHeadBytes));
+  for (const piece of rest) sum = crc32(piece, sum);
+  writeUint32(frame, 4, sum);
 }
 
 /**
@@ -83,20 +80,20 @@ export class FrameReader {
     if (this.#chunk.length < frameHeadBytes) return this.#keep();
     const length = this.#frameLength(this.#chunk);
     if (this.#chunk.length < length) return this.#keep();
-    const frame = this.#chunk.subarray(0, length);
-    this.#chunk = this.#chunk.subarray(length);
-    return bodyOf(frame);
+    const chunk = this.#chunk;
+    this.#chunk = chunk.length === length ? nothing : chunk.subarray(length);
+    return bodyOf(chunk, length);
   }
 
   #completePartial(): Uint8Array | null {
     if (!this.#fill(frameHeadBytes)) return null;
     const length = this.#frameLength(this.#partial);
     if (!this.#fill(length)) return null;
-    const frame = this.#partial.subarray(0, length);
+    const frame = this.#partial;
     // The body's owner keeps views of this buffer; it is not ours to fill again.
     this.#partial = nothing;
     this.#partialBytes = 0;
-    return bodyOf(frame);
+    return bodyOf(frame, length);
   }
 
   /** Moves bytes from the chunk until the partial frame has `length`; false when the chunk is too short. */
@@ -119,8 +116,9 @@ export class FrameReader {
   #keep(): null {
     if (this.#chunk.length === 0) return null;
     // Refuse a length beyond the limit as soon as it is known, not once that many bytes have come.
-    if (this.#chunk.length >= frameHeadBytes) this.#frameLength(this.#chunk);
-    this.#partial = this.#chunk.slice();
+    const length = this.#chunk.length >= frameHeadBytes ? this.#frameLength(this.#chunk) : frameHeadBytes;
+    this.#partial = new Uint8Array(Math.min(length, 2 * this.#chunk.length));
+    this.#partial.set(this.#chunk);
     this.#partialBytes = this.#chunk.length;
     this.#chunk = nothing;
     return null;
@@ -139,15 +137,31 @@ const nothing = new Uint8Array(0);
 const SMALL_BYTES_MAX = 512;
 const ROOM_BYTES = 4096;
 
-function bodyOf(frame: Uint8Array): Uint8Array {
-  if (readUint32(frame, 4) !== checksum(frame)) throw new MalformedFrame('the checksum does not match');
-  return frame.subarray(frameHeadBytes);
+/** Of the frame that is the first `length` of these bytes. */
+function bodyOf(bytes: Uint8Array, length: number): Uint8Array {
+  const body = bytes.subarray(frameHeadBytes, length);
+  if (readUint32(bytes, 4) !== checksum(body.length, body))
+    throw new MalformedFrame('the checksum does not match');
+  return body;
 }
 
-function readUint32(bytes: Uint8Array, at: number): number {
-  return new DataView(bytes.buffer, bytes.byteOffset + at, 4).getUint32(0);
+/** Big-endian. */
+export function readUint32(bytes: Uint8Array, at: number): number {
+  let value = 0;
+  for (let next = at; next < at + 4; next += 1) value = (value << 8) | (bytes[next] ?? 0);
+  return value >>> 0;
 }
 
-function checksum(frame: Uint8Array): number {
-  return crc32(frame.subarray(frameHeadBytes), crc32(frame.subarray(0, 4)));
+export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >>> 24;
+  bytes[at + 1] = value >>> 16;
+  bytes[at + 2] = value >>> 8;
+  bytes[at + 3] = value;
 }
+
+function checksum(bodyLength: number, body: Uint8Array): number {
+  writeUint32(lengthBytes, 0, bodyLength);
+  return crc32(body, crc32(lengthBytes));
+}
+
+const lengthBytes = new Uint8Array(4);

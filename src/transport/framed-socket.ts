@@ -66,11 +66,14 @@ export class FramedSocket {
     this.#counters.bytesSent += frame.length;
     if (this.#flushDue) return;
     this.#flushDue = true;
-    queueMicrotask(() => {
-      this.#flushDue = false;
-      this.#flush();
-    });
+    // Not `queueMicrotask`, which makes an async resource each time.
+    settled.then(this.#onFlushDue);
   }
+
+  readonly #onFlushDue = (): void => {
+    this.#flushDue = false;
+    this.#flush();
+  };
 
   /** Writes a last frame. What still comes in is read and ignored, lest a reset overtake the frame. */
   end(frame: Uint8Array): void {
@@ -148,6 +151,7 @@ export class FramedSocket {
   }
 }
 
+const settled = Promise.resolve();
 const nothing = new Uint8Array(0);
 const BATCH_BYTES = 256 * 1024;
 /** Places of the queue already written that may stand before they are cut off. */

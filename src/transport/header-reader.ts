@@ -1,7 +1,8 @@
 import { bufferOf } from '../doors/buffer-of.ts';
 import type { RequestId } from '../raft/identity.ts';
 import { MalformedFrame } from './errors.ts';
-import { digestPattern, hexIdPattern, namePattern } from './header-writer.ts';
+import { digestPattern } from './header-writer.ts';
+import { type KnownText, textAt } from './known-texts.ts';
 
 /**
  * Reads the header at the start of `bytes`, value by value, by hand: a general decoder makes whatever
@@ -14,10 +15,10 @@ import { digestPattern, hexIdPattern, namePattern } from './header-writer.ts';
 export class HeaderReader {
   /** Where the next value begins; after the last one, where the header ends. */
   position = 0;
-  readonly #bytes: Buffer;
+  readonly #bytes: Uint8Array;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = bufferOf(bytes);
+    this.#bytes = bytes;
   }
 
   /** Opens an array and returns how many values it says it has. Nothing may be allocated from that. */
@@ -55,27 +56,20 @@ export class HeaderReader {
 
   /** Printable ASCII. */
   text(what: string): string {
-    const first = this.#byte(what);
-    let length = first & 0x1f;
-    if (first === 0xd9) length = this.#shortest(this.#uint(1, what), 0x20, what);
-    else if ((first & 0xe0) !== 0xa0) return this.#unexpected(what, 'a string', first);
-    const start = this.#take(length, what);
-    const value = this.#bytes.toString('latin1', start, this.position);
-    if (!printable.test(value)) throw new MalformedFrame(`${what} has characters other than printable ASCII`);
-    return value;
+    return this.#text(what).text;
   }
 
   /** A NodeId or GroupId. */
   name(what: string): string {
-    const value = this.text(what);
-    if (!namePattern.test(value)) throw new MalformedFrame(`${what} ${JSON.stringify(value)} is no name`);
+    const { text: value, isName } = this.#text(what);
+    if (!isName) throw new MalformedFrame(`${what} ${JSON.stringify(value)} is no name`);
     return value;
   }
 
   /** An Incarnation or ClusterId. */
   hexId(what: string): string {
-    const value = this.text(what);
-    if (!hexIdPattern.test(value)) {
+    const { text: value, isHexId } = this.#text(what);
+    if (!isHexId) {
       throw new MalformedFrame(`${what} ${JSON.stringify(value)} is not 16 lower-case hex digits`);
     }
     return value;
@@ -120,6 +114,16 @@ export class HeaderReader {
     return true;
   }
 
+  #text(what: string): KnownText {
+    const first = this.#byte(what);
+    let length = first & 0x1f;
+    if (first === 0xd9) length = this.#shortest(this.#uint(1, what), 0x20, what);
+    else if ((first & 0xe0) !== 0xa0) return this.#unexpected(what, 'a string', first);
+    const known = textAt(this.#bytes, this.#take(length, what), this.position);
+    if (known === null) throw new MalformedFrame(`${what} has characters other than printable ASCII`);
+    return known;
+  }
+
   #number(what: string, expected: string): number {
     const first = this.#byte(what);
     if (first < 0x80) return first;
@@ -127,7 +131,7 @@ export class HeaderReader {
     if (first === 0xcd) return this.#shortest(this.#uint(2, what), 0x100, what);
     if (first === 0xce) return this.#shortest(this.#uint(4, what), 0x1_0000, what);
     if (first !== 0xcb) return this.#unexpected(what, expected, first);
-    const value = this.#bytes.readDoubleBE(this.#take(8, what));
+    const value = bufferOf(this.#bytes).readDoubleBE(this.#take(8, what));
     // msgpackr writes a number as float64 only where 32 bits of integer do not hold it.
     if (Number.isInteger(value) && value < 2 ** 32 && value >= -(2 ** 31)) {
       throw new MalformedFrame(`${what} is not in its shortest form`);
@@ -140,7 +144,10 @@ export class HeaderReader {
   }
 
   #uint(length: number, what: string): number {
-    return this.#bytes.readUIntBE(this.#take(length, what), length);
+    let value = 0;
+    for (let at = this.#take(length, what); at < this.position; at += 1)
+      value = value * 256 + (this.#bytes[at] ?? 0);
+    return value;
   }
 
   #take(length: number, what: string): number {
@@ -162,6 +169,5 @@ export class HeaderReader {
   }
 }
 
-const printable = /^[ -~]*$/;
 /** A byte-order mark is a character like others: left out, it would make two encodings of one text. */
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

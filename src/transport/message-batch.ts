@@ -1,5 +1,5 @@
 import { MalformedFrame } from './errors.ts';
-import { frameHeadBytes, sealFrame } from './frame.ts';
+import { frameHeadBytes, readUint32, sealFrame, writeUint32 } from './frame.ts';
 import type { FramedSocket } from './framed-socket.ts';
 
 /** Before each message stands its length, as uint32. */
@@ -37,7 +37,7 @@ export class MessageBatch {
     const frame = Buffer.allocUnsafe(frameHeadBytes + this.#bytes);
     let at = frameHeadBytes;
     for (const message of this.#messages) {
-      frame.writeUInt32BE(message.length, at);
+      writeUint32(frame, at, message.length);
       frame.set(message, at + messageHeadBytes);
       at += messageHeadBytes + message.length;
     }
@@ -53,13 +53,13 @@ const BATCH_BYTES_MAX = 64 * 1024;
 
 /** The messages of a frame's body, one after the other. @throws MalformedFrame */
 export function eachMessage(body: Uint8Array, receive: (message: Uint8Array) => void): void {
-  const view = new DataView(body.buffer, body.byteOffset, body.length);
+  const { buffer, byteOffset } = body;
   let at = 0;
   while (at < body.length) {
     const from = at + messageHeadBytes;
-    const to = from > body.length ? Number.POSITIVE_INFINITY : from + view.getUint32(at);
+    const to = from > body.length ? Number.POSITIVE_INFINITY : from + readUint32(body, at);
     if (to > body.length) throw new MalformedFrame('a message that ends behind its frame');
-    receive(body.subarray(from, to));
+    receive(new Uint8Array(buffer, byteOffset + from, to - from));
     at = to;
   }
 }

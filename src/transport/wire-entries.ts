@@ -37,15 +37,13 @@ export function writeEntries(
   const runs: number[] = [];
   let run: { readonly term: Term; readonly kind: Entry['kind']; count: number } | null = null;
   let index = prevLogIndex;
-  let lastTerm = prevLogTerm;
   for (const entry of entries) {
     index += 1;
     if (entry.index !== index) throw new MalformedFrame(`entry ${entry.index} where ${index} belongs`);
-    checkTerm(entry, lastTerm, term);
-    lastTerm = entry.term;
     if (run !== null && run.term === entry.term && run.kind === entry.kind) {
       run.count += 1;
     } else {
+      checkTerm(entry, run?.term ?? prevLogTerm, term);
       if (run !== null) runs.push(run.count, run.term, kinds.indexOf(run.kind));
       run = { term: entry.term, kind: entry.kind, count: 1 };
     }
@@ -78,14 +76,15 @@ export function readEntries(at: EntriesBounds, reader: HeaderReader, bytes: Uint
   if (payloadBytes !== held) throw new MalformedFrame(`payloads of ${payloadBytes} bytes in ${held}`);
 
   const entries: Entry[] = [];
-  let offset = reader.position;
+  const { buffer } = bytes;
+  let offset = bytes.byteOffset + reader.position;
   let index = at.prevLogIndex;
   for (const run of runs) {
     for (let left = run.count; left > 0; left -= 1) {
-      const end = offset + (sizes[entries.length] ?? 0);
+      const size = sizes[entries.length] ?? 0;
       index += 1;
-      entries.push(decodePayload(run, index, bytes.subarray(offset, end)));
-      offset = end;
+      entries.push(decodePayload(run, index, new Uint8Array(buffer, offset, size)));
+      offset += size;
     }
   }
   return entries;

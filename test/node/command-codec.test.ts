@@ -316,3 +316,25 @@ describe('bytes', () => {
     expect(() => codec.decode(Buffer.concat([packed, packed]))).toThrow();
   });
 });
+
+describe('what the default codec unpacked before', () => {
+  const value = (fill: number) => [
+    Buffer.alloc(9, fill),
+    new Uint16Array(9).fill(fill),
+    `${fill}`.repeat(70),
+  ];
+
+  it('is not changed by what it unpacks next', () => {
+    const { encode, decode } = msgpackCodec();
+    expect([1, 2].map((fill) => decode(encode(value(fill))))).toEqual([value(1), value(2)]);
+  });
+
+  it('never completes a value that was cut short', () => {
+    const { encode, decode } = msgpackCodec();
+    for (const bytes of [value(1), ...value(1), 1.5, null, new Date(5)].map(encode)) {
+      decode(bytes);
+      for (let length = 0; length < bytes.length; length += 1)
+        expect(() => decode(bytes.subarray(0, length))).toThrow();
+    }
+  });
+});

@@ -37,14 +37,16 @@ export type RequestOutcome =
   | { readonly kind: 'failed'; readonly failure: Failure };
 
 export function encodeClientAnswer(answer: ClientAnswer): Uint8Array {
-  const writer = new HeaderWriter().checkedText(answer.kind);
-  if (answer.kind === 'news') {
-    writer.integer('term', answer.term);
-    writeMembers(answer.leader === null ? null : [answer.leader], writer);
-    writeMembers(answer.members, writer);
-    return writer.integer('membersSince', answer.membersSince).pack();
-  }
-  writer.integer('id', answer.id);
+  if (answer.kind !== 'news') return encodeOutcome(answer.id, answer);
+  const writer = new HeaderWriter().checkedText(answer.kind).integer('term', answer.term);
+  writeMembers(answer.leader === null ? null : [answer.leader], writer);
+  writeMembers(answer.members, writer);
+  return writer.integer('membersSince', answer.membersSince).pack();
+}
+
+/** The answer to the request `id`. */
+export function encodeOutcome(id: number, answer: RequestOutcome): Uint8Array {
+  const writer = new HeaderWriter().checkedText(answer.kind).integer('id', id);
   switch (answer.kind) {
     case 'session-opened':
       writer.integer('session', answer.session.index, 1).hexId('salt', answer.session.salt);

@@ -13,7 +13,7 @@ import { encodeRefusal } from '../sessions/kept-refusal.ts';
 import type { SessionId } from '../sessions/session-record.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
-import { encodeClientAnswer, type RequestOutcome } from './client-answer.ts';
+import { encodeOutcome, type RequestOutcome } from './client-answer.ts';
 import { failureOf, travels } from './client-failure.ts';
 import { type ClientRequest, decodeClientRequest, type RequestHead } from './client-request.ts';
 import type { ServingNode } from './serving-node.ts';
@@ -34,6 +34,9 @@ export interface ServedClientParts {
 }
 
 type RequestOf<Kind extends ClientRequest['kind']> = Extract<ClientRequest, { readonly kind: Kind }>;
+
+/** Tells the client what became of its request; once. */
+type Finish = (outcome: RequestOutcome) => void;
 
 /** One client. Whatever it does costs no more than the bounds above. */
 export class ServedClient implements ChannelOwner {
@@ -61,9 +64,7 @@ export class ServedClient implements ChannelOwner {
       load.requestBytes -= message.length;
       if (!this.#gone.signal.aborted) this.#tell(head, request, outcome);
     };
-    this.#carryOut(request, { timeoutMs: head.timeoutMs, signal: this.#gone.signal }).then(finish, (error) =>
-      finish(failed(error)),
-    );
+    this.#carryOut(request, { timeoutMs: head.timeoutMs, signal: this.#gone.signal }, finish);
   }
 
   closed(reason: string): void {
@@ -80,18 +81,12 @@ export class ServedClient implements ChannelOwner {
     return new Overloaded('queued-bytes', `requests of clients with ${requestBytes} bytes are under way`);
   }
 
-  /** One promise less is much, among so many requests: where there is nothing to wait for, nothing is awaited. */
-  #carryOut(request: ClientRequest, options: RequestOptions): Promise<RequestOutcome> {
-    switch (request.kind) {
-      case 'read':
-        return this.#read(request, options);
-      case 'command':
-        return this.#propose(request, options);
-      case 'open-session':
-        return this.#openSession(options);
-      case 'close-session':
-        return this.#closeSession(request.session, options);
-    }
+  /** Reads and commands wait for one promise each, the node's own: every further one is much, among so many. */
+  #carryOut(request: ClientRequest, options: RequestOptions, finish: Finish): void {
+    if (request.kind === 'command') this.#propose(request, options, finish);
+    else if (request.kind === 'read') this.#read(request, options, finish);
+    else if (request.kind === 'open-session') this.#openSession(options).catch(failed).then(finish);
+    else this.#closeSession(request.session, options).catch(failed).then(finish);
   }
 
   async #openSession(options: RequestOptions): Promise<RequestOutcome> {
@@ -104,7 +99,7 @@ export class ServedClient implements ChannelOwner {
     return { kind: 'session-closed' };
   }
 
-  #read(request: RequestOf<'read'>, { timeoutMs, signal }: RequestOptions): Promise<RequestOutcome> {
+  #read(request: RequestOf<'read'>, { timeoutMs, signal }: RequestOptions, finish: Finish): void {
     const { consistency, maxStalenessMs, query } = request;
     const options = {
       timeoutMs,
@@ -112,8 +107,17 @@ export class ServedClient implements ChannelOwner {
       consistency: consistency ?? undefined,
       maxStalenessMs: maxStalenessMs ?? undefined,
     };
+    const onFailed = (error: unknown): void => finish(unanswered(error));
     try {
-      return this.#parts.node.read(query, options).then(answered, unanswered);
+      this.#parts.node.read(query, options).then((answer) => finish(this.#answered(answer)), onFailed);
+    } catch (error) {
+      onFailed(error);
+    }
+  }
+
+  #answered(answer: unknown): RequestOutcome {
+    try {
+      return { kind: 'answered', payload: this.#parts.node.encodeAnswer(answer) };
     } catch (error) {
       return unanswered(error);
     }
@@ -123,24 +127,30 @@ export class ServedClient implements ChannelOwner {
    * A client takes ProposalDropped for a verdict on the command itself, and sends it again after any other error that leaves it
    * free to: so that is what it is told when the command is none for this node, and not when it got lost on its way.
    */
-  #propose(request: RequestOf<'command'>, options: RequestOptions): Promise<RequestOutcome> {
+  #propose(request: RequestOf<'command'>, options: RequestOptions, finish: Finish): void {
     const { session: id, sequence, lowestUnanswered } = request;
     const { node } = this.#parts;
     let command: Uint8Array;
     try {
       command = node.admit(request.command);
     } catch (error) {
-      return Promise.reject(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`));
+      finish(failed(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`)));
+      return;
     }
     const record = { kind: 'command', id, sequence, lowestUnanswered, command } as const;
-    return node.propose(record, options).then(outcomeOf, (error) => {
-      throw error instanceof ProposalDropped ? new NotLeader(null) : error;
-    });
+    node.propose(record, options).then(
+      (outcome) => {
+        const checked = node.checked(record, outcome);
+        if (checked instanceof Promise) checked.then(outcomeOf, failed).then(finish);
+        else finish(outcomeOf(checked));
+      },
+      (error) => finish(failed(error instanceof ProposalDropped ? new NotLeader(null) : error)),
+    );
   }
 
   #tell({ id }: RequestHead, { kind }: ClientRequest, outcome: RequestOutcome): void {
     const { channel } = this.#parts;
-    const message = encodeClientAnswer({ id, ...outcome });
+    const message = encodeOutcome(id, outcome);
     const waiting = channel.queuedBytes;
     const bytesMax = waiting === 0 ? defaultFrameBytesMax : ANSWER_BYTES_MAX - waiting;
     if (message.length <= bytesMax) channel.send(message);
@@ -148,22 +158,18 @@ export class ServedClient implements ChannelOwner {
     else {
       const why = `the answer has ${message.length} bytes, and ${waiting} wait for this client already`;
       const lost = kind === 'read' ? new Overloaded('queued-bytes', why) : new OutcomeUnknown(why);
-      channel.send(encodeClientAnswer({ id, ...failed(lost) }));
+      channel.send(encodeOutcome(id, failed(lost)));
     }
   }
 }
 
-const answered = (payload: Uint8Array): RequestOutcome => ({ kind: 'answered', payload });
-
-const unanswered = (error: unknown): Promise<never> =>
-  Promise.reject(
-    travels(error) ? error : new ReadFailed(`the state machine did not answer: ${messageOf(error)}`),
-  );
+const unanswered = (error: unknown): RequestOutcome =>
+  failed(travels(error) ? error : new ReadFailed(`the state machine did not answer: ${messageOf(error)}`));
 
 function outcomeOf(outcome: SessionOutcome): RequestOutcome {
   switch (outcome.kind) {
     case 'executed': {
-      const { result, answer } = outcome;
+      const { result, answer, isLoose = false } = outcome;
       if (answer.kind === 'refusal') {
         return {
           kind: 'applied',
@@ -171,7 +177,7 @@ function outcomeOf(outcome: SessionOutcome): RequestOutcome {
           payload: result ?? encodeRefusal(withoutDetails(answer.error)),
         };
       }
-      if (result !== null) return { kind: 'applied', isRefusal: false, payload: result };
+      if (result !== null && !isLoose) return { kind: 'applied', isRefusal: false, payload: result };
       const why = 'its result cannot be kept or sent';
       return { kind: 'refused', reason: 'result-dropped', why };
     }
@@ -180,7 +186,7 @@ function outcomeOf(outcome: SessionOutcome): RequestOutcome {
     case 'refused':
       return { kind: 'refused', reason: outcome.reason, why: outcome.why };
     default:
-      throw new Error(`a command of a session was answered with ${outcome.kind}`);
+      return failed(new Error(`a command of a session was answered with ${outcome.kind}`));
   }
 }
 

@@ -16,12 +16,16 @@ export interface ServingNode {
   admit(command: Uint8Array): Uint8Array;
   /** One attempt at an entry of a session. Rejects as `RaftNode.propose` does. */
   propose(record: Unstamped, options: RequestOptions): Promise<SessionOutcome>;
-  /** Rejects as `RaftNode.read` does, and when a codec does not take the answer. @throws when one does not read the query. */
-  read(query: Uint8Array, options: ReadOptions): Promise<Uint8Array>;
+  /** What came of an attempt, unless that is the answer to another command. */
+  checked(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome>;
+  /** Rejects as `RaftNode.read` does. @throws when the codec does not read the query. */
+  read(query: Uint8Array, options: ReadOptions): Promise<unknown>;
+  /** Of what `read` gave. @throws when the codec does not take it. */
+  encodeAnswer(answer: unknown): Uint8Array;
 }
 
 /** What is used of a node and its parts. */
-export interface ServingParts<Command, Query, Answer> {
+export interface ServingParts<Command, Query, Answer> extends Pick<ServingNode, 'checked'> {
   session(options: SessionOptions): Promise<{ readonly token: SessionToken }>;
   read(query: Query, options: ReadOptions): Promise<Answer>;
   /** @throws ProposalDropped, ValueRefused */
@@ -49,7 +53,8 @@ export function servingNode<Command, Result, Query, Answer>(
         ? parts.fitting(command)
         : parts.encode(commands.decode(command)),
     propose: (record, { timeoutMs, signal }) => parts.attempt(record, { timeoutMs, signal, forward: true }),
-    read: (query, options) =>
-      parts.read(queries.decode(query), options).then((answer) => answers.encode(answer)),
+    checked: parts.checked,
+    read: (query, options) => parts.read(queries.decode(query), options),
+    encodeAnswer: (answer) => answers.encode(answer as Answer),
   };
 }

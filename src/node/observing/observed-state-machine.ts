@@ -17,8 +17,9 @@ export function observedStateMachine<Command, Result>(
     },
     apply(command, meta) {
       const beganAt = clock.now();
-      const call = (): Result | Promise<Result> => stateMachine.apply(command, meta);
-      const result = channels.apply.hasSubscribers ? traced(instruments, meta, call) : call();
+      const result = channels.apply.hasSubscribers
+        ? traced(instruments, meta, () => stateMachine.apply(command, meta))
+        : stateMachine.apply(command, meta);
       if (!isPromiseLike(result)) {
         latencies.stateMachine.observe(clock.now() - beganAt);
         return result;

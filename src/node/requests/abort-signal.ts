@@ -1,26 +1,29 @@
 import { shown } from '../../raft/option-mistakes.ts';
-import { RenewedSet } from '../renewed-set.ts';
+import { type Place, Row } from '../row.ts';
 
 /** Who waits for one signal. */
 class Waiting {
   readonly #signal: AbortSignal;
-  readonly #callbacks = new RenewedSet<() => void>();
+  readonly #callbacks = new Row<() => void>();
   readonly #onAbort = (): void => {
-    for (const callback of [...this.#callbacks]) callback();
+    for (let place = this.#callbacks.first; place !== null; place = this.#callbacks.first) {
+      this.delete(place);
+      place.value();
+    }
   };
 
   constructor(signal: AbortSignal) {
     this.#signal = signal;
   }
 
-  add(callback: () => void): void {
-    if (this.#callbacks.size === 0) this.#signal.addEventListener('abort', this.#onAbort);
-    this.#callbacks.add(callback);
+  add(callback: () => void): Place<() => void> {
+    if (this.#callbacks.first === null) this.#signal.addEventListener('abort', this.#onAbort);
+    return this.#callbacks.join(callback);
   }
 
-  delete(callback: () => void): void {
-    this.#callbacks.delete(callback);
-    if (this.#callbacks.size === 0) this.#signal.removeEventListener('abort', this.#onAbort);
+  delete(place: Place<() => void>): void {
+    this.#callbacks.leave(place);
+    if (this.#callbacks.first === null) this.#signal.removeEventListener('abort', this.#onAbort);
   }
 }
 
@@ -31,10 +34,11 @@ const waitingFor = new WeakMap<AbortSignal, Waiting>();
  * they are one listener on it: of more than ten Node says that they leak.
  */
 export function onAborted(signal: AbortSignal, callback: () => void): () => void {
-  const waiting = waitingFor.get(signal) ?? new Waiting(signal);
-  waitingFor.set(signal, waiting);
-  waiting.add(callback);
-  return () => waiting.delete(callback);
+  const known = waitingFor.get(signal);
+  const waiting = known ?? new Waiting(signal);
+  if (known === undefined) waitingFor.set(signal, waiting);
+  const place = waiting.add(callback);
+  return () => waiting.delete(place);
 }
 
 /** Said before anything is begun: a timer would be left behind, and end the process when it fires. */

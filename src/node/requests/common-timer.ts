@@ -1,4 +1,5 @@
 import type { Clock, TimerHandle } from '../../doors/clock.ts';
+import { type Place, Row } from '../row.ts';
 
 /** What a request asks of a clock. */
 export type Timers = Pick<Clock, 'setTimer' | 'clearTimer'>;
@@ -10,9 +11,8 @@ export type Timers = Pick<Clock, 'setTimer' | 'clearTimer'>;
 export class CommonTimer implements Timers {
   readonly #clock: Clock;
   readonly #commonMs: number;
-  /** Of a row in the order in which they are due: all wait for as long. */
-  #first: Waiting | null = null;
-  #last: Waiting | null = null;
+  /** In the order in which they are due: all wait for as long. */
+  readonly #row = new Row<Waiting>();
   /** Left running when the row is empty: the next request begins soon, and finds it. */
   #timer: TimerHandle | null = null;
   #isStopped = false;
@@ -24,11 +24,7 @@ export class CommonTimer implements Timers {
 
   setTimer(delayMs: number, callback: () => void): TimerHandle {
     if (delayMs !== this.#commonMs) return this.#clock.setTimer(delayMs, callback);
-    const waiting = new Waiting(this.#clock.now() + delayMs, callback);
-    waiting.before = this.#last;
-    if (this.#last === null) this.#first = waiting;
-    else this.#last.after = waiting;
-    this.#last = waiting;
+    const waiting = new Waiting(this.#row, this.#clock.now() + delayMs, callback);
     if (this.#timer === null) this.#arm(delayMs);
     return waiting;
   }
@@ -38,7 +34,7 @@ export class CommonTimer implements Timers {
       this.#clock.clearTimer(handle);
       return;
     }
-    this.#leave(handle);
+    this.#row.leave(handle.place);
     if (this.#isStopped) this.#disarmIfEmpty();
   }
 
@@ -48,29 +44,19 @@ export class CommonTimer implements Timers {
     this.#disarmIfEmpty();
   }
 
-  /** It points to nobody any more: what is old and not collected yet would keep all that came after it. */
-  #leave(waiting: Waiting): void {
-    const { before, after } = waiting;
-    if (before !== null) before.after = after;
-    else if (this.#first === waiting) this.#first = after;
-    if (after !== null) after.before = before;
-    else if (this.#last === waiting) this.#last = before;
-    waiting.before = null;
-    waiting.after = null;
-  }
-
   #arm(delayMs: number): void {
     this.#timer = this.#clock.setTimer(delayMs, () => this.#onTimer());
   }
 
   #onTimer(): void {
     const now = this.#clock.now();
-    for (let waiting = this.#first; waiting !== null; waiting = this.#first) {
+    for (let place = this.#row.first; place !== null; place = this.#row.first) {
+      const waiting = place.value;
       if (waiting.dueAt > now) {
         this.#arm(waiting.dueAt - now);
         return;
       }
-      this.#leave(waiting);
+      this.#row.leave(place);
       waiting.callback();
     }
     // Only now: what a callback began finds its place in the row.
@@ -78,7 +64,7 @@ export class CommonTimer implements Timers {
   }
 
   #disarmIfEmpty(): void {
-    if (this.#first !== null || this.#timer === null) return;
+    if (this.#row.first !== null || this.#timer === null) return;
     this.#clock.clearTimer(this.#timer);
     this.#timer = null;
   }
@@ -88,11 +74,11 @@ class Waiting implements TimerHandle {
   readonly timer = null;
   readonly dueAt: number;
   readonly callback: () => void;
-  before: Waiting | null = null;
-  after: Waiting | null = null;
+  readonly place: Place<Waiting>;
 
-  constructor(dueAt: number, callback: () => void) {
+  constructor(row: Row<Waiting>, dueAt: number, callback: () => void) {
     this.dueAt = dueAt;
     this.callback = callback;
+    this.place = row.join(this);
   }
 }

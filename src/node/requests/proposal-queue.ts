@@ -155,11 +155,13 @@ export class ProposalQueue<Result> {
     { from, term }: { readonly from: Index; readonly term: Term },
   ): void {
     this.#instruments.appended(piece.length, { from, term });
-    for (const [position, proposal] of piece.entries()) {
+    let index = from;
+    for (const proposal of piece) {
       const { request, message } = proposal;
       request.inLog = true;
-      if (message !== null) this.#instruments.tracedAppend(message, { index: from + position, term });
-      this.#pending.register(from + position, term, new ProposalWaiter(proposal));
+      if (message !== null) this.#instruments.tracedAppend(message, { index, term });
+      this.#pending.register(index, term, new ProposalWaiter(proposal));
+      index += 1;
     }
   }
 

@@ -67,13 +67,13 @@ export class NodeSessions<Command, Result> {
       // A copy: what the caller does with it must not reach the bytes that are kept.
       decode: (result) => parts.resultCodec.decode(new Uint8Array(result)),
       propose: (record, options, onLost) =>
-        this.#persist(record, options, onLost).then((outcome) => this.#checked(record, outcome)),
+        this.#persist(record, options, onLost).then((outcome) => this.checked(record, outcome)),
     };
   }
 
-  /** One attempt at an entry, for a session that is kept elsewhere. Rejects as `RaftNode.propose` does. */
+  /** One attempt at an entry; what comes of it has to be `checked`. Rejects as `RaftNode.propose` does. */
   attempt(record: Unstamped, options: ProposeOptions): Promise<SessionOutcome> {
-    return this.#propose(record, options).then((outcome) => this.#checked(record, outcome));
+    return this.#parts.propose(encodeSessionRecord(record, this.stamps.stamp(), this.#parts.memory), options);
   }
 
   /** @throws as `RaftNode.session` does. */
@@ -92,7 +92,7 @@ export class NodeSessions<Command, Result> {
   }
 
   /** What an earlier entry executed is an answer to this command only if it was this one. */
-  #checked(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome> {
+  checked(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome> {
     const index = outcome.kind === 'repeated' || outcome.kind === 'refused' ? outcome.index : undefined;
     return record.kind === 'command' && index !== undefined
       ? this.#compared(record, outcome, index)
@@ -113,12 +113,8 @@ export class NodeSessions<Command, Result> {
 
   #persist(record: Unstamped, options: ProposeOptions, onLost: () => void): Promise<SessionOutcome> {
     const timeoutMs = this.#parts.persistsForMs(options);
-    if (timeoutMs === null) return this.#propose(record, options);
-    const attempt = (limits: ProposeOptions): Promise<SessionOutcome> => this.#propose(record, limits);
+    if (timeoutMs === null) return this.attempt(record, options);
+    const attempt = (limits: ProposeOptions): Promise<SessionOutcome> => this.attempt(record, limits);
     return keepAsking(this.#parts.clock, { ...options, timeoutMs }, attempt, onLost);
-  }
-
-  #propose(record: Unstamped, options: ProposeOptions): Promise<SessionOutcome> {
-    return this.#parts.propose(encodeSessionRecord(record, this.stamps.stamp(), this.#parts.memory), options);
   }
 }

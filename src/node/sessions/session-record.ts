@@ -1,7 +1,7 @@
-import { bufferOf } from '../../doors/buffer-of.ts';
 import { readWholeLE } from '../../doors/whole-number.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { TakeMemory } from '../../transport/byte-writer.ts';
+import { readSalt, writeSalt } from './salt.ts';
 
 /**
  * Names a session for ever: the index of the entry that opened it, which no other entry of this log will ever
@@ -84,15 +84,15 @@ export function encodeSessionRecord(
 ): Uint8Array {
   const tail = record.kind === 'command' ? record.command.length : 0;
   const bytes = take(lengths[record.kind] + tail);
-  bytes.writeUInt8(VERSION, 0);
-  bytes.writeUInt8(kinds.indexOf(record.kind), 1);
+  bytes[0] = VERSION;
+  bytes[1] = kinds.indexOf(record.kind);
   bytes.writeDoubleLE(stampMs, 2);
   switch (record.kind) {
     case 'time':
       break;
     case 'open': {
       const { salt, timeoutMs, window, sessionsMax, resultBytesMax, timeStepMaxMs } = record;
-      bytes.write(salt, HEAD_BYTES, 'hex');
+      writeSalt(bytes, HEAD_BYTES, salt);
       writeNumbers(bytes, HEAD_BYTES + 8, [timeoutMs, window, sessionsMax, resultBytesMax, timeStepMaxMs]);
       break;
     }
@@ -115,8 +115,7 @@ export function encodeSessionRecord(
  * @throws UnknownRecordVersion for a record of a later version: what that version makes of it is not known here,
  *   so to refuse it could make this replica another than those that know.
  */
-export function parseSessionRecord(payload: Uint8Array): SessionRecord | MalformedRecord {
-  const bytes = bufferOf(payload);
+export function parseSessionRecord(bytes: Uint8Array): SessionRecord | MalformedRecord {
   const version = bytes[0] ?? 0;
   if (version > VERSION) throw new UnknownRecordVersion(version);
   if (version !== VERSION) return malformed(`version ${version}`);
@@ -152,8 +151,8 @@ export class UnknownRecordVersion extends Error {
   }
 }
 
-function parseOpen(bytes: Buffer, stampMs: number): SessionRecord | MalformedRecord {
-  const salt = bytes.toString('hex', HEAD_BYTES, HEAD_BYTES + 8);
+function parseOpen(bytes: Uint8Array, stampMs: number): SessionRecord | MalformedRecord {
+  const salt = readSalt(bytes, HEAD_BYTES);
   const [timeoutMs = 0, window = 0, sessionsMax = 0, resultBytesMax = 0, timeStepMaxMs = 0] = readNumbers(
     bytes,
     HEAD_BYTES + 8,
@@ -166,7 +165,7 @@ function parseOpen(bytes: Buffer, stampMs: number): SessionRecord | MalformedRec
   return { kind: 'open', stampMs, salt, ...limits };
 }
 
-function parseCommand(bytes: Buffer, stampMs: number): SessionRecord | MalformedRecord {
+function parseCommand(bytes: Uint8Array, stampMs: number): SessionRecord | MalformedRecord {
   const id = readId(bytes);
   const sequence = readWholeLE(bytes, HEAD_BYTES + 16);
   const lowestUnanswered = readWholeLE(bytes, HEAD_BYTES + 24);
@@ -181,11 +180,11 @@ function parseCommand(bytes: Buffer, stampMs: number): SessionRecord | Malformed
 
 function writeId(bytes: Buffer, { index, salt }: SessionId): void {
   bytes.writeDoubleLE(index, HEAD_BYTES);
-  bytes.write(salt, HEAD_BYTES + 8, 'hex');
+  writeSalt(bytes, HEAD_BYTES + 8, salt);
 }
 
-function readId(bytes: Buffer): SessionId {
-  const salt = bytes.toString('hex', HEAD_BYTES + 8, HEAD_BYTES + 16);
+function readId(bytes: Uint8Array): SessionId {
+  const salt = readSalt(bytes, HEAD_BYTES + 8);
   return { index: readWholeLE(bytes, HEAD_BYTES), salt };
 }
 
@@ -193,7 +192,7 @@ function writeNumbers(bytes: Buffer, offset: number, numbers: readonly number[])
   for (const [position, number] of numbers.entries()) bytes.writeDoubleLE(number, offset + 8 * position);
 }
 
-function readNumbers(bytes: Buffer, offset: number, count: number): number[] {
+function readNumbers(bytes: Uint8Array, offset: number, count: number): number[] {
   return Array.from({ length: count }, (_, position) => readWholeLE(bytes, offset + 8 * position));
 }
 

@@ -38,22 +38,18 @@ export class SessionStamps {
       this.#disarm();
       return;
     }
-    this.#reckon(this.#leading);
+    this.#time.reckon(this.#clock.now(), this.#leading, this.#table());
     if (this.#timer === null) this.#arm(this.#intervalMs);
   }
 
   /** For an entry that is proposed now; 0, which moves nothing, while this replica does not lead. */
   stamp(): number {
     this.#stampedAt = this.#clock.now();
-    return this.#leading === null ? 0 : this.#reckon(this.#leading);
+    return this.#leading === null ? 0 : this.#time.reckon(this.#stampedAt, this.#leading, this.#table());
   }
 
   get #intervalMs(): number {
     return this.#table().timeStepMaxMs / 2;
-  }
-
-  #reckon(leading: Leading): number {
-    return this.#time.reckon(this.#clock.now(), leading, this.#table());
   }
 
   #arm(delayMs: number): void {

@@ -1,6 +1,7 @@
 import type { Index } from '../../raft/log/entry.ts';
 import type { Answer } from '../answer.ts';
 import { RenewedMap } from '../renewed-map.ts';
+import { type Place, Row } from '../row.ts';
 import type { MalformedRecord, SessionCommand, SessionId, SessionRecord } from './session-record.ts';
 
 /** What became of a session entry when it was applied; equal on every replica. */
@@ -99,7 +100,14 @@ interface Session {
   lastActiveMs: number;
   /** Nothing below is kept; `lowestUnanswered <= sequence < lowestUnanswered + window` for all that is. */
   lowestUnanswered: number;
-  readonly results: RenewedMap<number, KeptResult>;
+  readonly results: RenewedMap<number, HeldResult>;
+}
+
+interface HeldResult extends KeptResult {
+  bytes: Uint8Array | null;
+  isRefusal: boolean;
+  /** Among those that have bytes. */
+  place: Place<HeldResult> | null;
 }
 
 /**
@@ -128,8 +136,8 @@ export class SessionTable {
   readonly #sessions = new RenewedMap<Index, Session>();
   /** The one at the end of them, whose next command moves nothing. */
   #latest: Session | null = null;
-  /** The results that have bytes, by the index that executed them; oldest first. */
-  readonly #kept = new RenewedMap<Index, { readonly session: Session; readonly sequence: number }>();
+  /** The results that have bytes, in the order of the entries that executed them. */
+  readonly #kept = new Row<HeldResult>();
   #resultBytes = 0;
   #timeMs = 0;
   #timeStepMaxMs = 0;
@@ -146,16 +154,17 @@ export class SessionTable {
     table.#timeMs = content.timeMs;
     table.#timeStepMaxMs = content.timeStepMaxMs;
     table.#resultBytesMax = content.resultBytesMax;
-    const kept: { result: KeptResult; session: Session }[] = [];
+    const all: HeldResult[] = [];
     for (const { results, ...one } of content.sessions) {
-      const session: Session = { ...one, results: new RenewedMap(results.map((r) => [r.sequence, r])) };
+      const session: Session = { ...one, results: new RenewedMap() };
       table.#sessions.set(one.id.index, session);
-      for (const result of results) if (result.bytes !== null) kept.push({ result, session });
+      for (const { sequence, index, bytes, isRefusal } of results) {
+        const result = { sequence, index, bytes, isRefusal, place: null };
+        session.results.set(sequence, result);
+        all.push(result);
+      }
     }
-    for (const { result, session } of kept.sort((a, b) => a.result.index - b.result.index)) {
-      table.#kept.set(result.index, { session, sequence: result.sequence });
-      table.#resultBytes += result.bytes?.length ?? 0;
-    }
+    for (const result of all.sort((a, b) => a.index - b.index)) table.#hold(result);
     table.#nextExpiryMs = table.#earliestExpiry();
     return table;
   }
@@ -179,7 +188,7 @@ export class SessionTable {
     return this.#resultBytes;
   }
 
-  /** As it is now; what is done later does not show in it. Results are shared, not copied. */
+  /** As it is now; what is done later does not show in it. The bytes of results are shared, not copied. */
   content(): SessionTableContent {
     return {
       timeMs: this.#timeMs,
@@ -187,7 +196,7 @@ export class SessionTable {
       resultBytesMax: this.#resultBytesMax,
       sessions: [...this.#sessions.values()].map((session) => ({
         ...session,
-        results: [...session.results.values()],
+        results: [...session.results.values()].map(({ place: _, ...result }) => result),
       })),
     };
   }
@@ -278,7 +287,7 @@ export class SessionTable {
     return {
       kind: 'execute',
       command,
-      keep: ({ bytes, isRefusal }) => this.#keep(session, { sequence, index, bytes, isRefusal }),
+      keep: ({ bytes, isRefusal }) => this.#keep(session, { sequence, index, bytes, isRefusal, place: null }),
     };
   }
 
@@ -322,33 +331,31 @@ export class SessionTable {
   }
 
   /** One that is larger than all may be together makes no place for itself by driving out the others. */
-  #keep(session: Session, result: KeptResult): void {
-    const { sequence, index, bytes } = result;
-    if (bytes === null || bytes.length > this.#resultBytesMax) {
-      session.results.set(sequence, { sequence, index, ...NOTHING_KEPT });
-      return;
-    }
-    session.results.set(sequence, result);
-    this.#kept.set(index, { session, sequence });
-    this.#resultBytes += bytes.length;
+  #keep(session: Session, result: HeldResult): void {
+    session.results.set(result.sequence, result);
+    this.#hold(result);
+    if (result.bytes === null || result.bytes.length > this.#resultBytesMax) this.#drop(result);
     this.#fitResults();
   }
 
-  #fitResults(): void {
-    for (const oldest of this.#kept.values()) {
-      if (this.#resultBytes <= this.#resultBytesMax) break;
-      this.#drop(oldest.session, oldest.sequence);
-    }
+  #hold(result: HeldResult): void {
+    if (result.bytes === null) return;
+    result.place = this.#kept.join(result);
+    this.#resultBytes += result.bytes.length;
   }
 
-  /** Its place among the results stays, and so the order of all. */
-  #drop({ results }: Session, sequence: number): void {
-    const dropped = results.get(sequence);
-    if (dropped === undefined || dropped.bytes === null)
-      throw new Error(`sequence ${sequence} has no result`);
-    results.set(sequence, { ...dropped, ...NOTHING_KEPT });
-    this.#kept.delete(dropped.index);
-    this.#resultBytes -= dropped.bytes.length;
+  #fitResults(): void {
+    while (this.#resultBytes > this.#resultBytesMax && this.#kept.first !== null)
+      this.#drop(this.#kept.first.value);
+  }
+
+  /** Its bytes alone: that it was executed stays, and so does the order of its session's results. */
+  #drop(result: HeldResult): void {
+    if (result.place !== null) this.#kept.leave(result.place);
+    this.#resultBytes -= result.bytes?.length ?? 0;
+    result.place = null;
+    result.bytes = null;
+    result.isRefusal = false;
   }
 
   #remove(session: Session): void {
@@ -357,11 +364,9 @@ export class SessionTable {
     if (session === this.#latest) this.#latest = null;
   }
 
-  #forget(session: Session, { sequence, index, bytes }: KeptResult): void {
-    session.results.delete(sequence);
-    if (bytes === null) return;
-    this.#kept.delete(index);
-    this.#resultBytes -= bytes.length;
+  #forget(session: Session, result: HeldResult): void {
+    session.results.delete(result.sequence);
+    this.#drop(result);
   }
 
   #earliestExpiry(): number {
@@ -372,8 +377,6 @@ export class SessionTable {
     return earliest;
   }
 }
-
-const NOTHING_KEPT: KeptAnswer = { bytes: null, isRefusal: false };
 
 /** The last moment of replicated time at which it lives. */
 function expiryOf({ lastActiveMs, timeoutMs }: Session): number {
