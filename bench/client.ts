@@ -1,7 +1,7 @@
 // Callers in a process that is no member, over TCP to three replica processes with their logs on disk: by plain links, by
 // encrypted ones, and to etcd, each in turn, so that their ratio holds though a machine's speed drifts.
 import { execFile, fork } from 'node:child_process';
-import { mkdir, readFile } from 'node:fs/promises';
+import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -19,8 +19,8 @@ const VALUE_BYTES = 256;
 const SECONDS = 3;
 const CALLERS = [1, 16, 64, 256];
 const OPERATIONS = ['propose', 'linearizable'] as const;
-/** The logs of all three, of one round. */
-const BYTES_FREE = 2e9;
+/** The logs of both clusters of one round, and those of etcd. */
+const BYTES_FREE = 4e9;
 const run = promisify(execFile);
 
 /** Prints the section; medians of so many rounds. */
@@ -31,8 +31,15 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
     const etcd = await buildEtcd(join(directory, 'etcd'));
     const [plain, encrypted, theirs]: [Figures[][], Figures[][], Figures[][]] = [[], [], []];
     for (let round = 1; round <= rounds; round += 1) {
-      plain.push(await measureLinks(join(directory, `plain-${round}`), {}));
-      encrypted.push(await measureLinks(join(directory, `encrypted-${round}`), certificates));
+      await withClient(join(directory, `plain-${round}`), {}, (measurePlain) =>
+        withClient(join(directory, `encrypted-${round}`), certificates, async (measureEncrypted) => {
+          // Load by load: they differ by less than a machine does from one minute to the next.
+          const pairs: [Figures, Figures][] = [];
+          for (const load of loads()) pairs.push([await measurePlain(load), await measureEncrypted(load)]);
+          plain.push(pairs.map(([figures]) => figures));
+          encrypted.push(pairs.map(([, figures]) => figures));
+        }),
+      );
       if (etcd !== null) theirs.push(await measureEtcd(etcd, join(directory, `etcd-${round}`)));
     }
     row('', 'plain', 'p99', 'encrypted', 'p99', 'ratio', ...(etcd === null ? [] : ['etcd', 'p99', 'ratio']));
@@ -67,11 +74,16 @@ async function readCertificates(owners: readonly string[]): Promise<Record<strin
   return Object.fromEntries(await Promise.all(all));
 }
 
-/** @param certificates - by id, and the client's own; without them links are plain. */
-async function measureLinks(
+/**
+ * A client and its cluster, both warm, for as long as they are used.
+ *
+ * @param certificates - by id, and the client's own; without them links are plain.
+ */
+async function withClient(
   directory: string,
   certificates: Readonly<Record<string, Certificate>>,
-): Promise<Figures[]> {
+  use: (measure: (load: LoadSettings) => Promise<Figures>) => Promise<void>,
+): Promise<void> {
   const processes = await ReplicaProcesses.open('files', directory, certificates);
   const client = fork(fileURLToPath(new URL('./client-process.js', import.meta.url)));
   const measure = (load: LoadSettings): Promise<Measured> =>
@@ -84,14 +96,13 @@ async function measureLinks(
     });
     for (const operation of OPERATIONS)
       await measure({ operation, callers: 64, valueBytes: VALUE_BYTES, seconds: WARM_SECONDS });
-    const figures: Figures[] = [];
-    for (const load of loads()) figures.push(await measure(load));
+    await use(measure);
     await asks<ClientAsk, object>(client, { kind: 'close' });
     await processes.close();
-    return figures;
   } finally {
     client.kill('SIGKILL');
     processes.kill();
+    await rm(directory, { recursive: true, force: true, maxRetries: 3 });
   }
 }
 
