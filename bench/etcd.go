@@ -1,8 +1,8 @@
 // etcd as the bench `client` runs it: three processes over loopback with their logs on disk, and callers in this one that
-// write, then read, 256 bytes under one of many keys, one call after another.
+// write or read 256 bytes under one of many keys, one call after another.
 //
-// usage: etcd DIRECTORY SECONDS CALLERS,CALLERS... PORT PORT PORT PORT PORT PORT
-// prints for each number of callers, of writes and then of reads: calls per second, median and 99th percentile in milliseconds
+// usage: etcd DIRECTORY PORT PORT PORT PORT PORT PORT
+// reads lines "propose|linearizable CALLERS SECONDS", and prints for each: calls per second, median and 99th percentile in milliseconds
 package main
 
 import (
@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"sort"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -39,11 +38,8 @@ func main() {
 	// What is to end with its parent is bound to a thread, which must not end before.
 	runtime.LockOSThread()
 	syscall.RawSyscall(syscall.SYS_PRCTL, endWithParent, uintptr(syscall.SIGKILL), 0)
-	directory, seconds, callers, ports := os.Args[1], os.Args[2], os.Args[3], os.Args[4:]
-	duration, err := time.ParseDuration(seconds + "s")
-	check(err)
+	directory, ports := os.Args[1], os.Args[2:]
 	servers := start(directory, ports)
-	clients := connect(ports[0])
 	value := strings.Repeat("x", valueBytes)
 	put := func(client *clientv3.Client, key string) error {
 		_, err := client.Put(context.Background(), key, value)
@@ -53,14 +49,18 @@ func main() {
 		_, err := client.Get(context.Background(), key)
 		return err
 	}
-	awaitReady(clients[0], value)
-	for _, do := range []call{put, get} {
-		for _, count := range strings.Split(callers, ",") {
-			number, err := strconv.Atoi(count)
-			check(err)
-			load(clients, do, number, warmFor)
-			tell(load(clients, do, number, duration), duration)
+	clients := connectToLeader(ports[:members], value)
+	for {
+		var operation string
+		var callers int
+		var seconds float64
+		if _, err := fmt.Scan(&operation, &callers, &seconds); err != nil {
+			break
 		}
+		do := map[string]call{"propose": put, "linearizable": get}[operation]
+		duration := time.Duration(seconds * float64(time.Second))
+		load(clients, do, callers, warmFor)
+		tell(load(clients, do, callers, duration), duration)
 	}
 	for _, server := range servers {
 		check(server.Process.Kill())
@@ -87,6 +87,22 @@ func start(directory string, ports []string) []*exec.Cmd {
 		servers = append(servers, server)
 	}
 	return servers
+}
+
+// As a client of Kontiki does; a follower would hand everything on.
+func connectToLeader(ports []string, value string) []*clientv3.Client {
+	for turn := 0; ; turn++ {
+		clients := connect(ports[turn%len(ports)])
+		awaitReady(clients[0], value)
+		status, err := clients[0].Status(context.Background(), clients[0].Endpoints()[0])
+		check(err)
+		if status.Leader == status.Header.MemberId {
+			return clients
+		}
+		for _, client := range clients {
+			client.Close()
+		}
+	}
 }
 
 func connect(port string) []*clientv3.Client {

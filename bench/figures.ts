@@ -1,7 +1,13 @@
-import type { Measured } from './load.ts';
+import type { LoadSettings, Measured } from './load.ts';
 import { median } from './percentile.ts';
 
 export type Figures = Omit<Measured, 'kind'>;
+
+/** A cluster that runs, and its callers. */
+export interface Contender {
+  measure(load: LoadSettings): Promise<Figures>;
+  close(): Promise<void>;
+}
 
 /** What a peer's program prints of each load on a line: calls per second, median and 99th percentile in milliseconds. */
 export function parseFigures(printed: string): Figures[] {

@@ -26,7 +26,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   replication: () => benchReplication(scratch),
   peers: (rounds = 3) => benchPeers(scratch, rounds),
   reads: () => benchReads(scratch),
-  client: (rounds = 3) => benchClient(scratch, rounds),
+  client: (rounds = 11) => benchClient(scratch, rounds),
   groups: (idle = 1000) => benchGroups(scratch, idle),
   growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
   opening: (entriesMax = 10_000_000) => benchOpening(scratch, entriesMax),
