@@ -171,28 +171,43 @@ export class Applier<Command, Result> {
     for (let position = start; position < entries.length; position += 1) {
       const entry = entries[position];
       if (entry === undefined || this.#stopped) break;
-      if (this.#held !== null) return this.#held.then(() => this.#applyFrom(entries, position));
+      if (this.#held !== null) return this.#afterHold(this.#held, entries, position);
       if (entry.index !== this.#appliedIndex + 1) {
         throw new Error(`entry ${entry.index} was to be applied after entry ${this.#appliedIndex}`);
       }
       const outcome = this.#call(entry);
-      if (isPromiseLike(outcome)) {
-        this.#midCommand = true;
-        return outcome.then(
-          (settled) => {
-            this.#midCommand = false;
-            this.#finished(entry, settled);
-            const isLast = position === entries.length - 1;
-            if (!isLast && this.#clock.now() - beganAt >= TURN_MS) return this.#goOn(entries, position + 1);
-            return this.#applyFrom(entries, position + 1, beganAt);
-          },
-          (error: unknown) => Promise.reject(applyFailed(entry, error)),
-        );
-      }
+      if (isPromiseLike(outcome)) return this.#afterCommand(outcome, { entries, position, entry, beganAt });
       this.#finished(entry, outcome);
       const isLast = position === entries.length - 1;
       if (!isLast && this.#clock.now() - beganAt >= TURN_MS) return this.#goOn(entries, position + 1);
     }
+  }
+
+  /** Apart from the loop, as is the next: a function that is written within it costs each of its rounds memory, made or not. */
+  #afterHold(held: Promise<void>, entries: readonly Entry[], position: number): Promise<void> {
+    return held.then(() => this.#applyFrom(entries, position));
+  }
+
+  #afterCommand(
+    outcome: Promise<Outcome>,
+    {
+      entries,
+      position,
+      entry,
+      beganAt,
+    }: { entries: readonly Entry[]; position: number; entry: Entry; beganAt: number },
+  ): Promise<void> {
+    this.#midCommand = true;
+    return outcome.then(
+      (settled) => {
+        this.#midCommand = false;
+        this.#finished(entry, settled);
+        const isLast = position === entries.length - 1;
+        if (!isLast && this.#clock.now() - beganAt >= TURN_MS) return this.#goOn(entries, position + 1);
+        return this.#applyFrom(entries, position + 1, beganAt);
+      },
+      (error: unknown) => Promise.reject(applyFailed(entry, error)),
+    );
   }
 
   /** After whatever waits for its turn: heartbeats do, and a leader that sends none is replaced. */
@@ -210,22 +225,22 @@ export class Applier<Command, Result> {
 
   #call(entry: Entry): Outcome | Promise<Outcome> {
     try {
-      if (entry.kind === 'command') return this.#answer(entry, entry.payload);
+      if (entry.kind === 'command') return this.#answer(entry.payload, entry);
       if (entry.kind !== 'session') return undefined;
-      return this.#sessions.apply(entry, (command) => this.#answer(entry, command));
+      return this.#sessions.apply(entry, this.#answer);
     } catch (error) {
       throw applyFailed(entry, error);
     }
   }
 
-  #answer({ index, term }: Entry, command: Uint8Array): Answer | Promise<Answer> {
+  readonly #answer = (command: Uint8Array, { index, term }: Entry): Answer | Promise<Answer> => {
     try {
       const result = this.#stateMachine.apply(this.#codec.decode(command), { index, term });
       return isPromiseLike(result) ? Promise.resolve(result).then(resultOf, refusalOf) : resultOf(result);
     } catch (error) {
       return refusalOf(error);
     }
-  }
+  };
 
   #finished(entry: Entry, outcome: Outcome): void {
     this.#appliedIndex = entry.index;

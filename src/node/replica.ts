@@ -331,10 +331,10 @@ export class Replica {
   #scheduleDrain(): void {
     if (this.#drainScheduled || this.#stopped !== undefined) return;
     this.#drainScheduled = true;
-    if (!this.#isDraining) this.#settings.clock.endOfTurn(() => this.#drain());
+    if (!this.#isDraining) this.#settings.clock.endOfTurn(this.#drain);
   }
 
-  #drain(): void {
+  readonly #drain = (): void => {
     this.#drainScheduled = false;
     if (this.#stopped !== undefined) return;
     const running = this.#running;
@@ -349,9 +349,9 @@ export class Replica {
       this.#drainOf(running);
     } finally {
       this.#isDraining = false;
-      if (this.#drainScheduled) this.#settings.clock.endOfTurn(() => this.#drain());
+      if (this.#drainScheduled) this.#settings.clock.endOfTurn(this.#drain);
     }
-  }
+  };
 
   #drainOf(running: RunningBoot): void {
     const { core } = running.boot;

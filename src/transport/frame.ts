@@ -35,8 +35,8 @@ export function sealFrame(frame: Uint8Array, rest: readonly Uint8Array[] = []): 
 /**
  * Cuts a byte stream into frames, however it was chunked: `push` a chunk, then call `next` until null.
  * A frame that lies within one chunk is not copied, unless that is small; one that spans chunks is gathered in a buffer that
- * doubles as bytes arrive (each byte is copied a bounded number of times, and a claimed length alone
- * never allocates), so it holds at most one chunk and twice what has arrived of one frame.
+ * grows as bytes arrive (each byte is copied a bounded number of times, and a claimed length alone
+ * never allocates), so it holds at most one chunk and what `roomFor` gives one frame.
  */
 export class FrameReader {
   /** Longest body accepted. May change between two frames. */
@@ -104,7 +104,7 @@ export class FrameReader {
     this.#chunk = this.#chunk.subarray(taken.length);
     const filled = this.#partialBytes + taken.length;
     if (filled > this.#partial.length) {
-      const grown = new Uint8Array(Math.max(filled, Math.min(length, 2 * this.#partial.length)));
+      const grown = new Uint8Array(roomFor(filled, length));
       grown.set(this.#partial.subarray(0, this.#partialBytes));
       this.#partial = grown;
     }
@@ -117,7 +117,7 @@ export class FrameReader {
     if (this.#chunk.length === 0) return null;
     // Refuse a length beyond the limit as soon as it is known, not once that many bytes have come.
     const length = this.#chunk.length >= frameHeadBytes ? this.#frameLength(this.#chunk) : frameHeadBytes;
-    this.#partial = new Uint8Array(Math.min(length, 2 * this.#chunk.length));
+    this.#partial = new Uint8Array(roomFor(this.#chunk.length, length));
     this.#partial.set(this.#chunk);
     this.#partialBytes = this.#chunk.length;
     this.#chunk = nothing;
@@ -136,6 +136,14 @@ export class FrameReader {
 const nothing = new Uint8Array(0);
 const SMALL_BYTES_MAX = 512;
 const ROOM_BYTES = 4096;
+
+/**
+ * For a frame of which so much has arrived: twice that, or eight times up to 128 KiB. Encrypted links bring 16 KiB at a time, and each
+ * buffer that is outgrown brings the next thorough garbage collection nearer.
+ */
+function roomFor(arrivedBytes: number, frameBytes: number): number {
+  return Math.min(frameBytes, Math.max(2 * arrivedBytes, Math.min(8 * arrivedBytes, 128 * 1024)));
+}
 
 /** Of the frame that is the first `length` of these bytes. */
 function bodyOf(bytes: Uint8Array, length: number): Uint8Array {

@@ -49,18 +49,21 @@ export class AppliedSessions {
    */
   apply(
     entry: SessionEntry,
-    execute: (command: Uint8Array) => Answer | Promise<Answer>,
+    execute: (command: Uint8Array, entry: SessionEntry) => Answer | Promise<Answer>,
   ): SessionOutcome | Promise<SessionOutcome> {
     const verdict = this.#table.apply(entry.index, parseSessionRecord(entry.payload));
     if (verdict.kind !== 'execute') return verdict;
-    const executed = (answer: Answer): SessionOutcome => {
-      const kept = this.#encode(entry.index, answer);
-      verdict.keep(kept);
-      return { kind: 'executed', result: kept.bytes, isLoose: kept.isLoose, answer };
-    };
-    const answer = execute(verdict.command);
+    const answer = execute(verdict.command, entry);
     // The table is as it was until the command is through, and nothing else is applied meanwhile.
-    return isPromiseLike(answer) ? answer.then(executed) : executed(answer);
+    return isPromiseLike(answer)
+      ? answer.then(this.#executed.bind(this, entry.index, verdict))
+      : this.#executed(entry.index, verdict, answer);
+  }
+
+  #executed(index: Index, verdict: { keep(answer: KeptAnswer): void }, answer: Answer): SessionOutcome {
+    const kept = this.#encode(index, answer);
+    verdict.keep(kept);
+    return { kind: 'executed', result: kept.bytes, isLoose: kept.isLoose, answer };
   }
 
   /** The command was applied, so what cannot be kept stops nobody: who sent it has the answer, and a retry is told. */
