@@ -138,11 +138,12 @@ const SMALL_BYTES_MAX = 512;
 const ROOM_BYTES = 4096;
 
 /**
- * For a frame of which so much has arrived: twice that, or eight times up to 128 KiB. Encrypted links bring 16 KiB at a time, and each
- * buffer that is outgrown brings the next thorough garbage collection nearer.
+ * For a frame of which so much has arrived: twice that, and from 8 KiB on eight times, up to 128 KiB. Encrypted links bring 16 KiB
+ * at a time, and each buffer that is outgrown brings the next thorough garbage collection nearer.
  */
 function roomFor(arrivedBytes: number, frameBytes: number): number {
-  return Math.min(frameBytes, Math.max(2 * arrivedBytes, Math.min(8 * arrivedBytes, 128 * 1024)));
+  const ample = arrivedBytes < 8 * 1024 ? 0 : Math.min(8 * arrivedBytes, 128 * 1024);
+  return Math.min(frameBytes, Math.max(2 * arrivedBytes, ample));
 }
 
 /** Of the frame that is the first `length` of these bytes. */
