@@ -1,6 +1,7 @@
 import { Packr, Unpackr } from 'msgpackr';
 import { bufferOf } from '../doors/buffer-of.ts';
 import { shown } from '../raft/option-mistakes.ts';
+import { holdsItself } from './holds-itself.ts';
 import { logMemory } from './log-memory.ts';
 import { checkPacked } from './packed-check.ts';
 import type { CommandCodec } from './state-machine.ts';
@@ -26,6 +27,7 @@ export function logCodec<Command>(): CommandCodec<Command> {
  * @throws where there is none, or nobody could read it.
  */
 export function packedLoosely(value: unknown): Uint8Array {
+  if (holdsItself(value)) throw new RangeError('it holds itself');
   const bytes = Uint8Array.prototype.slice.call(loose.pack(value));
   loose.unpack(bytes);
   return bytes;

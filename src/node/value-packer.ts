@@ -3,6 +3,7 @@ import { types } from 'node:util';
 import { shown } from '../raft/option-mistakes.ts';
 import { ByteWriter, type SizeTags, type TakeMemory } from '../transport/byte-writer.ts';
 import { ValueRefused } from './errors.ts';
+import { holdsItself } from './holds-itself.ts';
 
 /**
  * Packs a value as MessagePack, in msgpackr's dialect, or refuses it. Written is only what every release unpacks as it
@@ -90,13 +91,11 @@ export class ValuePacker {
   }
 
   #object(value: object, depth: number): void {
+    if (depth === DEPTH_UNUSUAL && holdsItself(value))
+      this.#refuse(depth, 'holds itself', 'Give something flatter');
     if (depth === DEPTH_MAX) {
       // Whoever unpacks it may have less of a stack than this thread.
-      this.#refuse(
-        depth,
-        `is more than ${DEPTH_MAX} levels down: it may hold itself`,
-        'Give something flatter',
-      );
+      this.#refuse(depth, `is more than ${DEPTH_MAX} levels down`, 'Give something flatter');
     }
     const prototype: object | null = Object.getPrototypeOf(value);
     if (prototype === Object.prototype || prototype === null) this.#properties(value, depth);
@@ -113,6 +112,9 @@ export class ValuePacker {
     const keys = Object.keys(value);
     if (keys.length <= 0xffff) this.#writer.tagged16(0xde, keys.length);
     else this.#writer.tagged32(0xdf, keys.length);
+    if (!staysDistinct(keys)) {
+      this.#refuse(depth, 'has keys that differ only in halves of characters', 'Cut text between characters');
+    }
     for (const key of keys) {
       this.#keys[depth] = key;
       if (key === '__proto__') this.#refuse(depth + 1, 'would set a prototype', 'Give it another name');
@@ -153,19 +155,27 @@ export class ValuePacker {
       this.#mark(0x73);
       this.#array([...value], depth);
     } else if (type === 'RegExp' && types.isRegExp(value) && value.lastIndex === 0) {
-      if (NEWER_SYNTAX.test(value.source)) {
-        this.#refuse(
-          depth,
-          'is a regular expression that an older Node cannot read',
-          'Give its source as text',
-        );
-      }
-      this.#mark(0x78);
-      this.#array([value.source, value.flags], depth);
+      this.#pattern(value, depth);
     } else if (ERROR_TYPES.includes(type) && types.isNativeError(value)) {
       this.#mark(0x65);
       this.#array([type, value.message, value.cause], depth);
     } else this.#refuseInstance(value, depth, type);
+  }
+
+  #pattern({ source, flags }: RegExp, depth: number): void {
+    if (NEWER_SYNTAX.test(source)) {
+      this.#refuse(
+        depth,
+        'is a regular expression that an older Node cannot read',
+        'Give its source as text',
+      );
+    }
+    if (!source.isWellFormed()) {
+      // With U+FFFD in its place it would match something else, or be no pattern at all, and stop whoever unpacks it.
+      this.#refuse(depth, 'is a regular expression with half of a character', 'Escape it, as in /\\uD800/');
+    }
+    this.#mark(0x78);
+    this.#array([source, flags], depth);
   }
 
   #binary(bytes: Uint8Array, type: number): void {
@@ -244,6 +254,12 @@ export function isPackedBytes(packed: Uint8Array): boolean {
   return length !== null && head === (length < 0xff ? 2 : length < 0xffff ? 3 : 5);
 }
 
+/** Of two keys that become the same text, one would be lost with its value. */
+function staysDistinct(keys: readonly string[]): boolean {
+  if (keys.every((key) => key.isWellFormed())) return true;
+  return new Set(keys.map((key) => key.toWellFormed())).size === keys.length;
+}
+
 function bytesOf(value: ArrayBufferView | ArrayBuffer): Uint8Array {
   return ArrayBuffer.isView(value)
     ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
@@ -266,6 +282,7 @@ function partAt(keys: readonly (string | number)[]): string {
 
 /** Both packing and unpacking go down one call or more for each level. */
 const DEPTH_MAX = 1000;
+const DEPTH_UNUSUAL = 16;
 const BYTES: SizeTags = { in8: 0xc4, in16: 0xc5, in32: 0xc6 };
 const EXTENSION: SizeTags = { in8: 0xc7, in16: 0xc8, in32: 0xc9 };
 /** How many bytes stand before an extension's type, by the first of them. */

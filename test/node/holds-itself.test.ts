@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { msgpackCodec, packedLoosely } from '../../src/node/command-codec.ts';
+import { holdsItself } from '../../src/node/holds-itself.ts';
+
+it.each([
+  ['an object', (back: unknown) => ({ back })],
+  ['an array', (back: unknown) => [back]],
+  ['a set', (back: unknown) => new Set([back])],
+  ['the value of a map', (back: unknown) => new Map([[1, back]])],
+  ['the key of a map', (back: unknown) => new Map([[back, 1]])],
+  ['the cause of an error', (cause: unknown) => new Error('no', { cause })],
+])('a way back through %s is found', (_what, wrap) => {
+  const list: unknown[] = [undefined, null];
+  expect(holdsItself([wrap(list), wrap(list)])).toBe(false);
+  list.push(wrap(list));
+  expect(holdsItself({ list })).toBe(true);
+});
+
+it('what many parts share is looked at once', () => {
+  let shared: unknown = {};
+  for (let level = 0; level < 200; level += 1) shared = [shared, shared];
+  expect(holdsItself(shared)).toBe(false);
+});
+
+it('a result that holds itself is not packed over and over', () => {
+  let looks = 0;
+  const result = {
+    get self() {
+      looks += 1;
+      return this;
+    },
+  };
+  expect(() => msgpackCodec().encode(result)).toThrow(/holds itself/);
+  expect(() => packedLoosely(result)).toThrow(/holds itself/);
+  expect(looks).toBeLessThan(20);
+});
+
+it('a result whose toJSON leaves out the way back is kept', () => {
+  class Job {
+    readonly self = this;
+    toJSON() {
+      return { id: 7 };
+    }
+  }
+  expect(msgpackCodec().decode(packedLoosely(new Job()))).toEqual({ id: 7 });
+});
