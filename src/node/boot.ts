@@ -69,7 +69,6 @@ export async function openBoot(
     if (forget !== null && (applier.appliedIndex > 0 || applier.isTorn)) {
       throw Retired.wentBack({ id: settings.id, incarnation: forget });
     }
-    refuseOthersLog(instance, settings);
     const snapshots = instance.snapshots(settings.group);
     const snapshot = await snapshots.latest();
     const log = await instance.openLog(settings.group, { snapshot });
@@ -103,19 +102,6 @@ export async function openBoot(
     await instance.close().catch(() => {});
     throw error;
   }
-}
-
-/** With a misspelled group it would begin an empty log beside the one that is there, and answer as if nothing had ever been stored. */
-function refuseOthersLog(
-  { groups = [] }: StorageInstance,
-  { id, group }: Pick<BootSettings, 'id' | 'group'>,
-): void {
-  if (groups.length === 0 || groups.includes(group)) return;
-  throw new StorageRefused(
-    'wrong-options',
-    `replica ${id}: the storage has the log of group ${groups.join(', ')}, and none of ${group}. Give the \`group\` that it was ` +
-      'made with, or another storage; many groups in one process are what `RaftHost` is for',
-  );
 }
 
 /** What it applied as the server that it was cannot be taken out of the state machine again. */

@@ -209,6 +209,7 @@ export class Entering {
   receive(envelope: Envelope): boolean {
     const { message, from, group } = envelope;
     if (group !== this.#settings.group) this.#otherGroup = { by: from.id, name: group };
+    else if (this.#otherGroup?.by === from.id) this.#otherGroup = null;
     switch (message.kind) {
       case 'BootstrapQuery':
         this.#onQuery(envelope, message);

@@ -17,11 +17,11 @@ afterEach(async () => {
 });
 
 const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
+const open = (id: string, group: string, more = {}) =>
+  nodes.open({ id, group, bootstrap: { members }, ...more });
 
 it('a replica with a misspelled group says which the others serve, and comes in with its folder once it is mended', async () => {
   const storage = fileStorage({ directory });
-  const open = (id: string, group: string, more = {}) =>
-    nodes.open({ id, group, bootstrap: { members }, ...more });
   const [wrong] = await Promise.all([
     open('n3', 'countres', { storage }),
     open('n1', 'counters'),
@@ -35,19 +35,26 @@ it('a replica with a misspelled group says which the others serve, and comes in 
   await right.ready();
 });
 
-it('a storage with the log of another group is refused, and opens with its own', async () => {
+it('a founder with a misspelled group is blamed no more once it is mended, and founds with its folder', async () => {
   const storage = fileStorage({ directory });
-  const alone = { id: 'n1', storage, bootstrap: { members: members.slice(0, 1) } };
-  const first = await nodes.open({ ...alone, group: 'counters' });
-  await first.waitForLeader();
-  await first.propose(7);
-  await first.close();
-  await expect(nodes.open(alone)).rejects.toMatchObject({
-    code: 'KONTIKI_STORAGE_REFUSED',
-    reason: 'wrong-options',
-    message: expect.stringMatching(/has the log of group counters, and none of default/),
-  });
-  const again = await nodes.open({ ...alone, group: 'counters' });
-  await again.waitForLeader();
-  expect(await again.propose(1)).toBe(8);
+  const [wrong, second] = await Promise.all([open('n1', 'countres', { storage }), open('n2', 'counters')]);
+  const isBlamed = () => /n1 serves group countres/.test(second.status().notReady ?? '');
+  await eventually(() => truth(isBlamed()));
+  await wrong.close();
+  const right = await open('n1', 'counters', { storage });
+  await eventually(() => truth(!isBlamed()));
+  await open('n3', 'counters');
+  await right.ready();
+});
+
+it('a storage keeps the log of one group while a node serves another from it', async () => {
+  const alone = { storage: fileStorage({ directory }), bootstrap: { members: members.slice(0, 1) } };
+  const totals = [];
+  for (const group of ['counters', 'others', 'counters']) {
+    const node = await open('n1', group, alone);
+    await node.waitForLeader();
+    totals.push(await node.propose(7));
+    await node.close();
+  }
+  expect(totals).toEqual([7, 7, 14]);
 });
