@@ -372,6 +372,7 @@ describe('a change of the membership', () => {
       [{ add: 'n2' }, /add: expected a list, found "n2"/],
       [{ add: ['n2'] }, /add\[0\]: expected an object with an id, found "n2"/],
       [{ add: [{ id: 'n2', rol: 'learner' }] }, /add\[0\]\.rol: no such field; there are id, .*, role/],
+      [{ add: [{ id: 'n2', roel: 'learner' }] }, /add\[0\]\.roel: no such field/],
       [{ update: [{ id: 'n1', adress: 'n9' }] }, /update\[0\]\.adress: no such field/],
       [{ update: [{ id: 'n1', metaData: { zone: 'b' } }] }, /update\[0\]\.metaData: no such field/],
       [
@@ -395,7 +396,7 @@ describe('a change of the membership', () => {
       await expect(refused).rejects.toBeInstanceOf(InvalidOptions);
       await expect(refused).rejects.toThrow(told);
     }
-    const ofInventory = { rack: 'r1', roles: ['db'], askedMsAgo: 5 };
+    const ofInventory = { rack: { id: 'r1' }, metadata2: 'old', roles: ['db'], askedMsAgo: 5 };
     await node.changeMembership({
       update: [{ id: 'n1', metadata: { zone: 'a' }, ...ofInventory }],
       remove: undefined,

@@ -86,21 +86,24 @@ function fieldsMistakes(member: unknown, at: string): string[] {
 const MEMBER_FIELDS = ['id', 'incarnation', 'address', 'metadata', 'role'];
 
 /**
- * Members come from `status()` and from inventories, with fields that mean nothing here. One that is nearly of these, or names another
- * member, was meant for something.
+ * Members come from `status()` and from inventories, with fields that mean nothing here. One that is nearly a field that is
+ * missing, or names a member where `by` is missing, was meant for it.
  */
 function misspelled(item: unknown, at: string, known: readonly string[]): string[] {
   if (!isOptions(item)) return [];
+  const missing = known.filter((name) => item[name] === undefined);
   return Object.entries(item)
     .filter(([name]) => !known.includes(name))
     .filter(([name, value]) => {
-      const isMeant = typeof value === 'string' || isOptions(value);
-      return (isMeant && known.some((other) => isNearly(name, other))) || (isOptions(value) && 'id' in value);
+      if (missing.includes('by') && isOptions(value) && 'id' in value && name !== 'metadata') return true;
+      return (
+        (typeof value === 'string' || isOptions(value)) && missing.some((other) => isNearly(name, other))
+      );
     })
     .map(([name]) => `${at}.${name}: no such field; there are ${known.join(', ')}`);
 }
 
-/** But for capitals, and one letter too many, too few, or wrong. */
+/** But for capitals, and one letter too many, too few, wrong, or before its neighbour. */
 function isNearly(name: string, other: string): boolean {
   const [one, two] = [name.toLowerCase(), other.toLowerCase()];
   const longest = Math.max(one.length, two.length);
@@ -109,6 +112,7 @@ function isNearly(name: string, other: string): boolean {
   while (same < longest && one[same] === two[same]) same += 1;
   const [restOfOne, restOfTwo] = [one.slice(same), two.slice(same)];
   return (
+    restOfOne === restOfTwo.charAt(1) + restOfTwo.charAt(0) + restOfTwo.slice(2) ||
     restOfOne.slice(1) === restOfTwo ||
     restOfOne === restOfTwo.slice(1) ||
     restOfOne.slice(1) === restOfTwo.slice(1)
