@@ -31,7 +31,12 @@ export class Courier implements Carrier {
     this.#cluster = new ClusterView(members, settings, () => this.#onChange());
   }
 
-  carry(errand: Carried): void {
+  now(): number {
+    return this.#clock.now();
+  }
+
+  /** @param timeoutMs - for the replica. At first all that it has: there, requests of one length share a timer. */
+  carry(errand: Carried, timeoutMs = errand.timeoutMs): void {
     const what = errand.what();
     const isLocal = what.kind === 'read' && what.consistency === 'local';
     const link = isLocal ? this.#cluster.anyLink : this.#cluster.wayToLeader;
@@ -42,15 +47,14 @@ export class Courier implements Carrier {
     }
     this.forget(errand);
     errand.request.inLog = true;
-    // All of its time, whatever is left: at the replica requests of one length share a timer.
-    const tooLarge = link.ask(what, Math.min(Math.ceil(errand.timeoutMs), Number.MAX_SAFE_INTEGER), errand);
+    const tooLarge = link.ask(what, Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER), errand);
     if (tooLarge !== null) errand.end(new ProposalDropped(`the request was not sent: ${tooLarge}`));
   }
 
   carryAgain(errand: Carried, failures: number): void {
     this.afterPause(failures, () => {
       if (this.isClosing) errand.end(new Closed(null, 'client'));
-      else if (!errand.request.settled) this.carry(errand);
+      else if (!errand.request.settled) this.#carryLate(errand);
     });
   }
 
@@ -87,11 +91,16 @@ export class Courier implements Carrier {
     this.timers.stop();
   }
 
+  /** A replica holds no place for it once the caller has given up. */
+  #carryLate(errand: Carried): void {
+    this.carry(errand, Math.max(1, errand.begunAt + errand.timeoutMs - this.now()));
+  }
+
   #onChange(): void {
     const { leader, wayToLeader } = this.#cluster;
     if (leader !== null) for (const request of [...this.#waitingForLeader]) request.succeed(leader);
     if (wayToLeader !== null && wayToLeader !== this.#leader) this.#onDeposed(this.#leader, wayToLeader);
-    for (const errand of [...this.#waiting]) if (this.#waiting.has(errand)) this.carry(errand);
+    for (const errand of [...this.#waiting]) if (this.#waiting.has(errand)) this.#carryLate(errand);
   }
 
   /**

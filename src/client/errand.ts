@@ -15,6 +15,7 @@ export type Delivered = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
 export interface Carried extends Asker {
   readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
   readonly timeoutMs: number;
+  readonly begunAt: number;
   what(): ClientRequest;
   end(error: KontikiError): void;
 }
@@ -24,6 +25,7 @@ export interface Carrier {
   readonly whyNoLeader: string;
   /** The client is being closed: nothing is tried again. */
   readonly isClosing: boolean;
+  now(): number;
   carryAgain(errand: Carried, failures: number): void;
   /** Nobody waits for it any more. */
   forget(errand: Carried): void;
@@ -37,6 +39,7 @@ export abstract class Errand<Value> implements Carried {
   /** Its `inLog`: an attempt was sent, and has no outcome yet. */
   readonly request: Request<Value>;
   readonly timeoutMs: number;
+  readonly begunAt: number;
   /** An attempt that has ended may have had an effect. */
   protected isDoubtful = false;
   readonly #carrier: Carrier;
@@ -46,6 +49,7 @@ export abstract class Errand<Value> implements Carried {
   constructor(carrier: Carrier, limits: Limits, onEnded: () => void) {
     this.#carrier = carrier;
     this.timeoutMs = limits.timeoutMs;
+    this.begunAt = carrier.now();
     this.request = new Request<Value>(
       carrier.timers,
       limits,

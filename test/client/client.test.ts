@@ -1,6 +1,7 @@
 import { connect } from 'kontiki/client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CommandRefused } from '../../src/index.ts';
+import { decodeClientRequest } from '../../src/node/clients/client-request.ts';
 import { Nodes, Total } from '../node/nodes.ts';
 
 let nodes: Nodes;
@@ -24,6 +25,26 @@ function connectTo(ids: readonly string[], options = {}) {
   });
   clients.push(client);
   return client;
+}
+
+/** Notes requests, and can be cut in the place of the next answer. */
+function lossyLink() {
+  const dial: typeof nodes.network.dial = (to, hello, owner) => {
+    const receive = (message: Uint8Array) => {
+      if (link.losesAnswer) channel.close('cut');
+      else owner.receive(message);
+      link.losesAnswer = false;
+    };
+    const channel = nodes.network.dial(to, hello, { ...owner, receive });
+    const send = channel.send.bind(channel);
+    channel.send = (message) => {
+      link.sent.push(decodeClientRequest(message));
+      send(message);
+    };
+    return channel;
+  };
+  const link = { dial, losesAnswer: false, sent: [] as ReturnType<typeof decodeClientRequest>[] };
+  return link;
 }
 
 describe('a client', () => {
@@ -216,6 +237,30 @@ describe('a client', () => {
       ...outcome,
       message: expect.stringMatching(outcome.message),
     });
+  });
+
+  it('hears that the result is lost from a retry too, and gets nothing that is only like it', async () => {
+    const stateMachine = { apply: (n: number) => (n === 0 ? 0 : (new Map() as never)), query: () => 0 };
+    await nodes.found(['a'], () => ({ ...served(), stateMachine }));
+    const link = lossyLink();
+    const client = connectTo(['a'], { doors: { dial: link.dial } });
+    await client.propose(0);
+    link.losesAnswer = true;
+    await expect(client.propose(1)).rejects.toMatchObject({ reason: 'result-dropped' });
+    expect(link.sent.filter(({ request }) => request.kind === 'command')).toHaveLength(3);
+  });
+
+  it('gives a retry the time that is left', async () => {
+    const query = () => new Promise<number>((resolve) => setTimeout(resolve, 50, 0));
+    await nodes.found(['a'], () => ({ ...served(), stateMachine: { apply: () => 0, query } }));
+    const link = lossyLink();
+    const client = connectTo(['a'], { doors: { dial: link.dial } });
+    await client.waitForLeader();
+    link.losesAnswer = true;
+    await client.read('total', { timeoutMs: 9000 });
+    const [first, second] = link.sent.map(({ head }) => head.timeoutMs);
+    expect(first).toBe(9000);
+    expect(second).toBeLessThan(8960);
   });
 
   it('hears of a command that it gave up before, as on a node, that it was dropped', async () => {

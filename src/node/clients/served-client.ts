@@ -178,10 +178,10 @@ function outcomeOf(outcome: SessionOutcome): RequestOutcome {
         };
       }
       if (result !== null && !isLoose) return { kind: 'applied', isRefusal: false, payload: result };
-      const why = 'its result cannot be kept or sent';
-      return { kind: 'refused', reason: 'result-dropped', why };
+      return resultDropped;
     }
     case 'repeated':
+      if (outcome.isLoose === true) return resultDropped;
       return { kind: 'applied', isRefusal: outcome.isRefusal, payload: outcome.result };
     case 'refused':
       return { kind: 'refused', reason: outcome.reason, why: outcome.why };
@@ -189,6 +189,12 @@ function outcomeOf(outcome: SessionOutcome): RequestOutcome {
       return failed(new Error(`a command of a session was answered with ${outcome.kind}`));
   }
 }
+
+const resultDropped: RequestOutcome = {
+  kind: 'refused',
+  reason: 'result-dropped',
+  why: 'its result cannot be kept or sent',
+};
 
 /** They could not be kept, and so cannot travel. */
 const withoutDetails = ({ message }: CommandRefused): CommandRefused => new CommandRefused(message);

@@ -20,6 +20,7 @@ export type SessionOutcome =
       readonly kind: 'repeated';
       readonly result: Uint8Array;
       readonly isRefusal: boolean;
+      readonly isLoose?: boolean;
       readonly index: Index;
     }
   | { readonly kind: 'closed' }
@@ -85,6 +86,8 @@ export interface KeptAnswer {
   readonly bytes: Uint8Array | null;
   /** The state machine refused the command: the bytes are those of a refusal, not of a result. */
   readonly isRefusal: boolean;
+  /** The bytes are no more than something like the result. No part of the table: only who executed the command knows. */
+  readonly isLoose?: boolean;
 }
 
 export interface KeptResult extends KeptAnswer {
@@ -159,7 +162,7 @@ export class SessionTable {
       const session: Session = { ...one, results: new RenewedMap() };
       table.#sessions.set(one.id.index, session);
       for (const { sequence, index, bytes, isRefusal } of results) {
-        const result = { sequence, index, bytes, isRefusal, place: null };
+        const result = { sequence, index, bytes, isRefusal, isLoose: false, place: null };
         session.results.set(sequence, result);
         all.push(result);
       }
@@ -196,7 +199,12 @@ export class SessionTable {
       resultBytesMax: this.#resultBytesMax,
       sessions: [...this.#sessions.values()].map((session) => ({
         ...session,
-        results: [...session.results.values()].map(({ place: _, ...result }) => result),
+        results: [...session.results.values()].map(({ sequence, index, bytes, isRefusal }) => ({
+          sequence,
+          index,
+          bytes,
+          isRefusal,
+        })),
       })),
     };
   }
@@ -287,17 +295,18 @@ export class SessionTable {
     return {
       kind: 'execute',
       command,
-      keep: ({ bytes, isRefusal }) => this.#keep(session, { sequence, index, bytes, isRefusal, place: null }),
+      keep: ({ bytes, isRefusal, isLoose = false }) =>
+        this.#keep(session, { sequence, index, bytes, isRefusal, isLoose, place: null }),
     };
   }
 
-  #repeat({ sequence, index, bytes, isRefusal }: KeptResult): SettledOutcome {
+  #repeat({ sequence, index, bytes, isRefusal, isLoose }: KeptResult): SettledOutcome {
     if (bytes === null) {
       const why = `sequence ${sequence} was applied with entry ${index}, and its result is not kept`;
       return { kind: 'refused', reason: 'result-dropped', why, index };
     }
     this.#counts.repeated += 1;
-    return { kind: 'repeated', result: bytes, isRefusal, index };
+    return { kind: 'repeated', result: bytes, isRefusal, index, ...(isLoose === true && { isLoose }) };
   }
 
   /** The salt of another cluster's session is another. */
