@@ -25,6 +25,9 @@ const ROUND_BYTES = 5e8;
 /** Prints the section; medians of so many rounds. */
 export async function benchClient(scratch: string, rounds: number): Promise<void> {
   console.log(`\nA client process of three, values of ${VALUE_BYTES} bytes, medians of ${rounds} rounds`);
+  console.log(
+    '  Our state machine counts commands, and a read gives the count; etcd keeps and gives values.',
+  );
   await inScratchDirectory(
     { scratch, name: 'client', bytesFree: (4 + rounds) * ROUND_BYTES },
     async (directory) => {
