@@ -60,7 +60,10 @@ func main() {
 		do := map[string]call{"propose": put, "linearizable": get}[operation]
 		duration := time.Duration(seconds * float64(time.Second))
 		load(clients, do, callers, warmFor)
-		tell(load(clients, do, callers, duration), duration)
+		// Calls under way when the time is up are counted, so the time that they take is too, as it is for Kontiki.
+		beganAt := time.Now()
+		took := load(clients, do, callers, duration)
+		tell(took, time.Since(beganAt))
 	}
 	for _, server := range servers {
 		check(server.Process.Kill())
@@ -115,9 +118,10 @@ func connect(port string) []*clientv3.Client {
 	return clients
 }
 
+// A call waits for its connection and for a leader.
 func awaitReady(client *clientv3.Client, value string) {
 	for deadline := time.Now().Add(readyWithin); ; time.Sleep(100 * time.Millisecond) {
-		within, cancel := context.WithTimeout(context.Background(), time.Second)
+		within, cancel := context.WithDeadline(context.Background(), deadline)
 		_, err := client.Put(within, keyAt(0), value)
 		cancel()
 		if err == nil {
