@@ -35,6 +35,7 @@ import type { SessionStamps } from './sessions/session-stamps.ts';
 import type { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 import { DiskSpace } from './storage/disk-space.ts';
 import type { DamageStatus } from './storage/log-repair.ts';
+import { refusalToEmpty } from './storage/other-logs.ts';
 import { StorageReopening } from './storage/storage-reopening.ts';
 import { unsettledAfter } from './unsettled.ts';
 import { WakeTimer } from './wake-timer.ts';
@@ -463,6 +464,11 @@ export class Replica {
    */
   #forget(boot: Boot): void {
     if (boot !== this.boot || this.#stopped !== undefined) return;
+    const refusal = refusalToEmpty(boot);
+    if (refusal !== null) {
+      this.#stopWith(refusal);
+      return;
+    }
     this.#endBoot(boot);
     this.#reopen(boot, boot.self.incarnation);
   }

@@ -61,6 +61,8 @@ export interface StorageSpace {
 /** One open of a storage. Serves many groups. */
 export interface StorageInstance {
   readonly identity: StorageIdentity;
+  /** Those of which it has anything. A node does not `forget` a storage that has others than its own. Absent: it has none. */
+  readonly groups?: readonly GroupId[] | undefined;
   /** Makes the cluster id durable. Only once in a storage's life, and only while it is empty. */
   adoptCluster(clusterId: ClusterId): Promise<void>;
   /** Opens the log of one group, which starts empty. At most once per group and instance. */

@@ -106,6 +106,10 @@ class MemoryInstance implements StorageInstance {
     return this.#identity;
   }
 
+  get groups(): GroupId[] {
+    return [...this.#kept.groups].filter(([, { hardState }]) => hardState.term > 0).map(([name]) => name);
+  }
+
   get failure(): StorageFailed | null {
     return this.#failure;
   }

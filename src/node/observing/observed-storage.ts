@@ -73,6 +73,10 @@ class ObservedInstance implements StorageInstance {
     return this.#instance.identity;
   }
 
+  get groups(): readonly GroupId[] | undefined {
+    return this.#instance.groups;
+  }
+
   get failed(): Promise<StorageFailed> {
     return this.#instance.failed;
   }

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { fileStorage } from '../../../src/storage/index.ts';
+import { fileStorage, memoryStorage } from '../../../src/storage/index.ts';
 import { eventually, Nodes, truth } from '../nodes.ts';
 
 let nodes = new Nodes();
@@ -57,4 +57,32 @@ it('a storage keeps the log of one group while a node serves another from it', a
     await node.close();
   }
   expect(totals).toEqual([7, 7, 14]);
+});
+
+it.each([
+  ['folders', (id: string) => fileStorage({ directory: join(directory, id) })],
+  ['memory', () => memoryStorage()],
+])('a cluster that is started once with a misspelled group loses nothing: %s', async (_where, storageOf) => {
+  const all = members.map(({ id }) => ({ id, storage: storageOf(id) }));
+  const start = (group: string, some = all) =>
+    Promise.all(some.map(({ id, storage }) => open(id, group, { storage, forwardProposals: true })));
+  const first = await start('counters');
+  await first[0]?.propose(7);
+  await Promise.all(first.map((node) => node.read('total')));
+  await nodes.close();
+
+  const wrong = await start('countres');
+  const errors: unknown[] = [];
+  for (const node of wrong) node.on('stopped', ({ error }) => errors.push(error));
+  await eventually(() => truth(errors.length > 0));
+  expect(errors[0]).toMatchObject({
+    code: 'KONTIKI_STORAGE_REFUSED',
+    reason: 'wrong-options',
+    message: expect.stringMatching(/serves group countres, .* also has the log of counters/),
+  });
+  await nodes.close();
+
+  // Without the founder, which is the last to give up what it has.
+  const others = await start('counters', all.slice(1));
+  expect(await Promise.all(others.map((node) => node.read('total')))).toEqual([7, 7]);
 });
