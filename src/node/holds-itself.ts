@@ -31,6 +31,6 @@ const ENDLESS_DEPTH = 100_000;
 function partsOf(value: object): unknown[] {
   if (ArrayBuffer.isView(value) || typeof (value as { toJSON?: unknown }).toJSON === 'function') return [];
   if (types.isMap(value)) return [...value.keys(), ...value.values()];
-  if (types.isSet(value)) return [...value];
+  if (types.isSet(value) || Array.isArray(value)) return [...value];
   return types.isNativeError(value) ? [value.cause] : Object.values(value);
 }

@@ -151,15 +151,25 @@ export class ValuePacker {
       this.#binary(bytesOf(value), binary);
     } else if (Object.keys(value).length > 0) this.#refuseInstance(value, depth, type);
     else if (type === 'Date' && types.isDate(value)) this.#date(value);
-    else if (type === 'Set' && types.isSet(value)) {
-      this.#mark(0x73);
-      this.#array([...value], depth);
-    } else if (type === 'RegExp' && types.isRegExp(value) && value.lastIndex === 0) {
+    else if (type === 'Set' && types.isSet(value)) this.#set([...value], depth);
+    else if (type === 'RegExp' && types.isRegExp(value) && value.lastIndex === 0) {
       this.#pattern(value, depth);
     } else if (ERROR_TYPES.includes(type) && types.isNativeError(value)) {
       this.#mark(0x65);
       this.#array([type, value.message, value.cause], depth);
     } else this.#refuseInstance(value, depth, type);
+  }
+
+  #set(members: readonly unknown[], depth: number): void {
+    if (!staysDistinct(members.filter((member) => typeof member === 'string'))) {
+      this.#refuse(
+        depth,
+        'has members that differ only in halves of characters',
+        'Cut text between characters',
+      );
+    }
+    this.#mark(0x73);
+    this.#array(members, depth);
   }
 
   #pattern({ source, flags }: RegExp, depth: number): void {

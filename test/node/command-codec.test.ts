@@ -174,6 +174,7 @@ describe('what the default codec refuses, and which part of it', () => {
     ['a pattern with half a character', [new RegExp(`[${'🚀'[0]}-\uF8FF]`)], '[0]', /half of a character/],
     ['keys that would become one', { a: { 'x\ud83d': 1, 'x\ud83e': 2 } }, '.a', /differ only in halves/],
     ['a key that would become another', { 'x\ud83d': 1, 'x\ufffd': 2 }, '', /differ only in halves/],
+    ['members that would become one', [new Set(['x\ud83d', 1, 'x\ud83e'])], '[0]', /differ only in halves/],
     ['a hole', { list: new Array(3) }, '.list', /holes/],
     ['the match of a pattern', /b/.exec('abc'), '', /properties of its own/],
     ['a byte order mark', [`\uFEFF${'a'.repeat(62)}`], '[0]', /byte order mark/],

@@ -44,3 +44,9 @@ it('a result whose toJSON leaves out the way back is kept', () => {
   }
   expect(msgpackCodec().decode(packedLoosely(new Job()))).toEqual({ id: 7 });
 });
+
+it('a property of an array is not packed, and so is no way back', () => {
+  const page = { rows: [1, 2] };
+  Object.assign(page.rows, { page });
+  expect(holdsItself(page)).toBe(false);
+});
