@@ -373,6 +373,8 @@ describe('a change of the membership', () => {
       [{ add: ['n2'] }, /add\[0\]: expected an object with an id, found "n2"/],
       [{ add: [{ id: 'n2', rol: 'learner' }] }, /add\[0\]\.rol: no such field; there are id, .*, role/],
       [{ add: [{ id: 'n2', roel: 'learner' }] }, /add\[0\]\.roel: no such field/],
+      [{ update: [{ id: 'n1', address: 'n1', adress: 'n9' }] }, /update\[0\]\.adress: no such field/],
+      [{ update: [{ id: 'n1', metadata: {}, metaData: { zone: 'b' } }] }, /\.metaData: no such field/],
       [{ update: [{ id: 'n1', adress: 'n9' }] }, /update\[0\]\.adress: no such field/],
       [{ update: [{ id: 'n1', metaData: { zone: 'b' } }] }, /update\[0\]\.metaData: no such field/],
       [

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isOptions, shown, unknownOptions } from '../../raft/option-mistakes.ts';
 import type { RequestedChange } from './requested-change.ts';
 
@@ -96,11 +97,21 @@ function misspelled(item: unknown, at: string, known: readonly string[]): string
     .filter(([name]) => !known.includes(name))
     .filter(([name, value]) => {
       if (missing.includes('by') && isOptions(value) && 'id' in value && name !== 'metadata') return true;
-      return (
-        (typeof value === 'string' || isOptions(value)) && missing.some((other) => isNearly(name, other))
-      );
+      if (typeof value !== 'string' && !isOptions(value)) return false;
+      return missing.some((other) => isNearly(name, other)) || wasToOverride(item, name);
     })
     .map(([name]) => `${at}.${name}: no such field; there are ${known.join(', ')}`);
+}
+
+/** As in `{ ...member, adress }`. An `address2` is one more, and no slip. */
+function wasToOverride(item: Change, name: string): boolean {
+  return ['address', 'metadata'].some(
+    (field) =>
+      item[field] !== undefined &&
+      isNearly(name, field) &&
+      !name.startsWith(field) &&
+      !isDeepStrictEqual(item[name], item[field]),
+  );
 }
 
 /** But for capitals, and one letter too many, too few, wrong, or before its neighbour. */
