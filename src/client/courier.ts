@@ -51,6 +51,12 @@ export class Courier implements Carrier {
     if (tooLarge !== null) errand.end(new ProposalDropped(`the request was not sent: ${tooLarge}`));
   }
 
+  /** Many callers wait a moment for room in their session, again and again: those go on sharing a timer at the replica. */
+  carryAfterWait(errand: Carried): void {
+    if (this.now() - errand.begunAt < errand.timeoutMs / 10) this.carry(errand);
+    else this.#carryLate(errand);
+  }
+
   carryAgain(errand: Carried, failures: number): void {
     this.afterPause(failures, () => {
       if (this.isClosing) errand.end(new Closed(null, 'client'));

@@ -70,16 +70,13 @@ export class OwnSession<Result> {
 
   #place(proposal: Proposal<Result>): void {
     if (this.#courier.isClosing) proposal.end(new Closed(null, 'client'));
-    else if (this.#waiting.size === 0 && this.#session?.hasRoom) this.#send(proposal, this.#session);
-    else {
+    else if (this.#waiting.size === 0 && this.#session?.hasRoom) {
+      proposal.enter(this.#session);
+      this.#courier.carry(proposal);
+    } else {
       this.#waiting.add(proposal);
       this.#admitSoon();
     }
-  }
-
-  #send(proposal: Proposal<Result>, session: SessionWindow): void {
-    proposal.enter(session);
-    this.#courier.carry(proposal);
   }
 
   /** Not at once: the signal or the timer that made room may be about to end those that wait, too. */
@@ -97,7 +94,8 @@ export class OwnSession<Result> {
     for (const proposal of this.#waiting) {
       if (!session.hasRoom) return;
       this.#waiting.delete(proposal);
-      this.#send(proposal, session);
+      proposal.enter(session);
+      this.#courier.carryAfterWait(proposal);
     }
   }
 
