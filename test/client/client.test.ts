@@ -250,6 +250,36 @@ describe('a client', () => {
     expect(link.sent.filter(({ request }) => request.kind === 'command')).toHaveLength(3);
   });
 
+  it.each([
+    ['details', new CommandRefused('no', new Map())],
+    ['a message', new CommandRefused(`\uFEFF${'no '.repeat(30)}`)],
+  ])('hears of a refusal with %s that cannot be kept, from a retry too', async (_what, refusal) => {
+    const apply = (n: number) => (n === 0 ? 0 : (Promise.reject(refusal) as never));
+    await nodes.found(['a'], () => ({ ...served(), stateMachine: { apply, query: () => 0 } }));
+    const link = lossyLink();
+    const client = connectTo(['a'], { doors: { dial: link.dial }, requestTimeoutMs: 5000 });
+    await client.propose(0);
+    for (link.losesAnswer of [false, true]) {
+      await expect(client.propose(1)).rejects.toMatchObject({
+        code: 'KONTIKI_COMMAND_REFUSED',
+        message: expect.stringMatching(/^no/),
+      });
+    }
+  });
+
+  it('gives a command that waited long for room in the session the time that is left', async () => {
+    const apply = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms, 0)) as never;
+    await nodes.found(['a'], () => ({
+      ...served(),
+      sessionWindow: 1,
+      stateMachine: { apply, query: () => 0 },
+    }));
+    const link = lossyLink();
+    const client = connectTo(['a'], { doors: { dial: link.dial }, requestTimeoutMs: 9000 });
+    await Promise.all([client.propose(1000), client.propose(0)]);
+    expect(link.sent.at(-1)?.head.timeoutMs).toBeLessThan(8010);
+  });
+
   it('gives a retry the time that is left', async () => {
     const query = () => new Promise<number>((resolve) => setTimeout(resolve, 50, 0));
     await nodes.found(['a'], () => ({ ...served(), stateMachine: { apply: () => 0, query } }));

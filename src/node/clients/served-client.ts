@@ -1,15 +1,7 @@
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
 import { defaultFrameBytesMax } from '../../transport/frame.ts';
-import {
-  CommandRefused,
-  NotLeader,
-  OutcomeUnknown,
-  Overloaded,
-  ProposalDropped,
-  ReadFailed,
-} from '../errors.ts';
+import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../errors.ts';
 import type { RequestOptions } from '../requests/request.ts';
-import { encodeRefusal } from '../sessions/kept-refusal.ts';
 import type { SessionId } from '../sessions/session-record.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
@@ -170,15 +162,8 @@ function outcomeOf(outcome: SessionOutcome): RequestOutcome {
   switch (outcome.kind) {
     case 'executed': {
       const { result, answer, isLoose = false } = outcome;
-      if (answer.kind === 'refusal') {
-        return {
-          kind: 'applied',
-          isRefusal: true,
-          payload: result ?? encodeRefusal(withoutDetails(answer.error)),
-        };
-      }
-      if (result !== null && !isLoose) return { kind: 'applied', isRefusal: false, payload: result };
-      return resultDropped;
+      if (result === null || isLoose) return resultDropped;
+      return { kind: 'applied', isRefusal: answer.kind === 'refusal', payload: result };
     }
     case 'repeated':
       if (outcome.isLoose === true) return resultDropped;
@@ -195,9 +180,6 @@ const resultDropped: RequestOutcome = {
   reason: 'result-dropped',
   why: 'its result cannot be kept or sent',
 };
-
-/** They could not be kept, and so cannot travel. */
-const withoutDetails = ({ message }: CommandRefused): CommandRefused => new CommandRefused(message);
 
 function failed(error: unknown): RequestOutcome {
   return { kind: 'failed', failure: failureOf(error) };

@@ -4,7 +4,7 @@ import { isPromiseLike } from '../promise-like.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import type { CommandCodec } from '../state-machine.ts';
 import type { ChunkReader } from './chunk-reader.ts';
-import { encodeRefusal } from './kept-refusal.ts';
+import { encodeBareRefusal, encodeRefusal } from './kept-refusal.ts';
 import { parseSessionRecord } from './session-record.ts';
 import type { KeptAnswer, SessionCounts, SessionOutcome, SessionTableContent } from './session-table.ts';
 import { SessionTable } from './session-table.ts';
@@ -76,7 +76,8 @@ export class AppliedSessions {
       if (!this.#isNotKeptTold)
         this.#notKept(index, error instanceof Error ? error : new Error(String(error)));
       this.#isNotKeptTold = true;
-      return { bytes: isRefusal ? null : this.#likeIt(answer.value), isRefusal: false, isLoose: true };
+      if (isRefusal) return { bytes: encodeBareRefusal(answer.error), isRefusal, isLoose: false };
+      return { bytes: this.#likeIt(answer.value), isRefusal, isLoose: true };
     }
   }
 
