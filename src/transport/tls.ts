@@ -163,8 +163,10 @@ function doubtOf(
 function judged(name: 'isOf' | 'isClient', judge: () => unknown): boolean | string {
   try {
     const answer = judge();
+    if (!(answer instanceof Promise)) return Boolean(answer);
     // Whatever it comes to: it would let in everybody.
-    return answer instanceof Promise ? `tls.${name} gave a promise` : Boolean(answer);
+    answer.catch(() => {});
+    return `tls.${name} gave a promise`;
   } catch (error) {
     return `tls.${name} threw ${String(error)}`;
   }

@@ -87,6 +87,7 @@ describe('encrypted links', () => {
 
   it.each([
     ['throws', () => JSON.parse('{'), /that of n2: tls\.isOf threw SyntaxError/],
+    ['rejects', () => Promise.reject(new Error('no')), /that of n2: tls\.isOf gave a promise/],
     ['gives a promise', async () => true, /that of n2: tls\.isOf gave a promise/],
   ])('are refused by an `isOf` that %s, and the process goes on', async (_, isOf, why) => {
     const n1 = await world.open('n1', { tls: { ...certificateOf('n1'), isOf: isOf as () => boolean } });
