@@ -31,6 +31,9 @@ const ENDLESS_DEPTH = 100_000;
 function partsOf(value: object): unknown[] {
   if (ArrayBuffer.isView(value) || typeof (value as { toJSON?: unknown }).toJSON === 'function') return [];
   if (types.isMap(value)) return [...value.keys(), ...value.values()];
-  if (types.isSet(value) || Array.isArray(value)) return [...value];
+  // Without its holes, which may be billions.
+  if (Array.isArray(value))
+    return Object.entries(value).flatMap(([key, part]) => (/^\d+$/.test(key) ? [part] : []));
+  if (types.isSet(value)) return [...value];
   return types.isNativeError(value) ? [value.cause] : Object.values(value);
 }
