@@ -21,6 +21,12 @@ async function fill(place: Place): Promise<StorageIdentity> {
 
 /** A storage whose incarnation the cluster does not take any more begins anew, and no other does. */
 export function forgettingFacts(inPlace: InPlace): void {
+  inPlace('that tells its groups leaves out none that would be forgotten', async (place) => {
+    await fill(place);
+    const told = (await place.reopen()).groups;
+    if (told !== undefined) deepStrictEqual(told.toSorted(), groups.toSorted());
+  });
+
   inPlace('that is to be forgotten is emptied, and is another from then on', async (place) => {
     const old = await fill(place);
     const instance = await place.reopen({ forget: old.incarnation });
