@@ -23,6 +23,8 @@ export class GroupRegistry {
   #log: LogStorage;
   #boot: number;
   readonly #records: LogRecords;
+  /** At the opening, noted or not. */
+  readonly #foundLogs: readonly GroupId[];
   readonly #snapshots: SnapshotStorage;
   /** The latest; null: there is none. */
   #snapshot: SnapshotMeta | null;
@@ -33,9 +35,10 @@ export class GroupRegistry {
   /** The snapshot that is being written, and those that have to follow. */
   #keeping: Promise<void> | null = null;
 
-  private constructor(boot: number, { log, records, snapshots, snapshot }: OpenedRegistry) {
+  private constructor(instance: StorageInstance, { log, records, snapshots, snapshot }: OpenedRegistry) {
     this.#log = log;
-    this.#boot = boot;
+    this.#boot = instance.identity.boot;
+    this.#foundLogs = instance.groups ?? [];
     this.#records = records;
     this.#snapshots = snapshots;
     this.#snapshot = snapshot;
@@ -47,7 +50,7 @@ export class GroupRegistry {
     const opened = await openRegistry(instance);
     const { damage } = opened.log.recovered;
     if (damage !== null) throw damaged(damage.report);
-    const registry = new GroupRegistry(instance.identity.boot, opened);
+    const registry = new GroupRegistry(instance, opened);
     if (registry.#lastIndex >= opened.first) await registry.#keepSnapshot();
     registry.#watch(instance);
     return registry;
@@ -77,7 +80,7 @@ export class GroupRegistry {
 
   /** A name that no log ever had. */
   freeName(group: GroupId): GroupId {
-    return this.#records.freeName(group);
+    return this.#records.freeName(group, this.#foundLogs);
   }
 
   /** All or none; durable when it resolves. */
