@@ -20,6 +20,7 @@ import { StorageRefused } from '../storage/errors.ts';
 import type { Applier } from './applier.ts';
 import { Retired, StateMachineFailed } from './errors.ts';
 import { SnapshotContent } from './snapshots/snapshot-content.ts';
+import { refuseHostedLog } from './storage/hosted-log.ts';
 import { type OthersSettings, openStorage } from './storage/lost-storage.ts';
 
 /** One opening of the storage and the core that stands on it; `self.boot` is its number. A failed write ends both. */
@@ -69,6 +70,7 @@ export async function openBoot(
     if (forget !== null && (applier.appliedIndex > 0 || applier.isTorn)) {
       throw Retired.wentBack({ id: settings.id, incarnation: forget });
     }
+    await refuseHostedLog(instance, settings.group);
     const snapshots = instance.snapshots(settings.group);
     const snapshot = await snapshots.latest();
     const log = await instance.openLog(settings.group, { snapshot });
