@@ -1,5 +1,5 @@
 import { sinceThen } from '../metrics/histogram.ts';
-import type { ClusterId, GroupId } from '../raft/identity.ts';
+import type { ClusterId } from '../raft/identity.ts';
 import type {
   LogStorage,
   SnapshotStorage,
@@ -9,13 +9,10 @@ import type {
 } from '../storage/contract.ts';
 import type { StorageFailed } from '../storage/errors.ts';
 import type { LogRecord } from '../storage/log-records.ts';
-import type { SharedInstance } from './shared-instance.ts';
-
-/** The group of a replica that was told none. Its cluster is the storage's own, so that a host and a single node can take each other's place. */
-const DEFAULT_GROUP: GroupId = 'default';
+import { DEFAULT_GROUP, type SharedInstance } from './shared-instance.ts';
 
 export interface GroupInstanceActions {
-  /** The storage belongs to a cluster now. */
+  /** The group `default` belongs to a cluster now. */
   identityChanged(): void;
   left(): void;
 }
@@ -61,8 +58,8 @@ export class GroupInstance implements StorageInstance {
     const record = { ...this.#record, clusterId };
     await registry.note([record]);
     this.#record = record;
-    if (group !== DEFAULT_GROUP || incarnation !== null || storage.identity.clusterId !== null) return;
-    await storage.adoptCluster(clusterId);
+    if (group !== DEFAULT_GROUP) return;
+    if (incarnation === null && storage.identity.clusterId === null) await storage.adoptCluster(clusterId);
     this.#actions.identityChanged();
   }
 

@@ -62,9 +62,9 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   static async open(options: RaftHostOptions): Promise<RaftHost> {
     refuseBadHostOptions(options);
     const host = new RaftHost(options);
-    const { storage } = await host.#storage.open();
+    const { identity } = await host.#storage.open();
     try {
-      await host.#endpoint.open(storage.identity, (event) => host.#tell(event));
+      await host.#endpoint.open(identity, (event) => host.#tell(event));
     } catch (error) {
       await host.#storage.close();
       throw error;

@@ -46,8 +46,8 @@ export class SharedStorage {
     this.#listeners.delete(listener);
   }
 
-  identityChanged({ storage }: SharedInstance): void {
-    this.#onIdentity(storage.identity);
+  identityChanged({ identity }: SharedInstance): void {
+    this.#onIdentity(identity);
   }
 
   /** The group is not here any more. No replica of it is open. */
@@ -59,6 +59,7 @@ export class SharedStorage {
     if (known === null && (storage.identity.clusterId === null || registry.isTaken(group))) return;
     const left = { group, log: group, incarnation: null, clusterId: null };
     await registry.note([{ ...(known ?? left), use: 'gone' }]);
+    this.identityChanged(instance);
     await this.clear(instance);
   }
 
@@ -92,7 +93,7 @@ export class SharedStorage {
     try {
       const instance = new SharedInstance(storage, await GroupRegistry.open(storage));
       this.#instance = instance;
-      this.#onIdentity(storage.identity);
+      this.identityChanged(instance);
       this.clear(instance);
       return instance;
     } catch (error) {

@@ -1,0 +1,111 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { RaftHost, RaftNode } from 'kontiki';
+import { connect } from 'kontiki/client';
+import { fileStorage, memoryStorage } from 'kontiki/storage';
+import { memoryNetwork, type TransportEvent, tcpTransport } from 'kontiki/transport';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { eventually, Total } from '../node/nodes.ts';
+
+const alone = [{ id: 'n1', address: 'n1' }];
+const group = (members = alone) => ({
+  stateMachine: new Total(),
+  bootstrap: { members },
+  forwardProposals: true,
+  serveClients: true,
+  raft: { electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600, heartbeatIntervalMs: 50 },
+});
+
+/** Two, each of which is the only member of its `default`. */
+async function hostsOfTwoClusters() {
+  const members = (await freePorts(2)).map((port, at) => ({
+    id: `n${at + 1}`,
+    address: `127.0.0.1:${port}`,
+  }));
+  const hosts = await Promise.all(
+    members.map(async ({ id, address }) => {
+      const transport = tcpTransport({ listen: address, reconnect: { toMs: 100 } });
+      const host = await RaftHost.open({ id, storage: memoryStorage(), transport });
+      await (await host.open('default', group([{ id, address }]))).ready();
+      return host;
+    }),
+  );
+  for (const host of hosts) onTestFinished(() => host.close());
+  return { members, hosts };
+}
+
+it('hosts of different clusters refuse each other, whatever the group', async () => {
+  const { members, hosts } = await hostsOfTwoClusters();
+  const events: TransportEvent[] = [];
+  for (const host of hosts) host.on('transport', (event) => events.push(event));
+  await Promise.all(hosts.map((host) => host.open('users', group(members))));
+  const first = await eventually(() => events.find(({ kind }) => kind === 'refused' || kind === 'connected'));
+  expect(first).toMatchObject({ reason: 'other-cluster' });
+});
+
+// So it is, too, where `default` was restored from a backup, and one disk was replaced after that.
+it('hosts that have left the clusters in which they began serve a group together, and its clients', async () => {
+  const { members, hosts } = await hostsOfTwoClusters();
+  for (const host of hosts) await host.remove('default');
+  for (const name of ['users', 'default']) {
+    const nodes = await Promise.all(hosts.map((host) => host.open(name, group(members))));
+    await Promise.all(nodes.map((node) => node.ready()));
+    const client = connect({ members: members.slice(0, 1), group: name });
+    onTestFinished(() => client.close());
+    expect(await client.propose(7)).toBe(7);
+    await nodes[1]?.read('total');
+    await nodes[0]?.close();
+    expect(await client.read('total', { consistency: 'local' })).toBe(7);
+  }
+});
+
+describe('a folder that single nodes and hosts use in turn', () => {
+  async function folder() {
+    const directory = await mkdtemp(join(tmpdir(), 'kontiki-host-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    return () => ({
+      id: 'n1',
+      storage: fileStorage({ directory }),
+      transport: memoryNetwork().transport('n1'),
+    });
+  }
+
+  it('keeps the log of a node whose name the next life of a group would get', async () => {
+    const place = await folder();
+    const node = await RaftNode.open({ ...place(), ...group(), group: 'o.2' });
+    await node.propose(7);
+    await node.close();
+    const host = await RaftHost.open(place());
+    onTestFinished(() => host.close());
+    for (let life = 1; life <= 2; life += 1) {
+      expect(await (await host.open('o', group())).propose(1)).toBe(1);
+      await host.remove('o');
+    }
+    expect(await (await host.open('o.2', group())).read('total')).toBe(7);
+  });
+
+  it.each([
+    ['default', 1, true],
+    ['default', 2, false],
+    ['users', 1, true],
+  ])('gives a node the group %s in its life %i: %s', async (name, lives, isGiven) => {
+    const place = await folder();
+    const host = await RaftHost.open(place());
+    for (let life = 1; life <= lives; life += 1) {
+      if (life > 1) await host.remove(name);
+      await (await host.open(name, group())).propose(7);
+    }
+    await host.close();
+    const opening = RaftNode.open({ ...place(), ...group(), group: name });
+    if (isGiven) {
+      const node = await opening;
+      expect(await node.read('total')).toBe(7);
+      await node.close();
+    } else await expect(opening).rejects.toThrow(/Open it with `RaftHost`/);
+    const again = await RaftHost.open(place());
+    onTestFinished(() => again.close());
+    expect(await (await again.open(name, group())).read('total')).toBe(7);
+  });
+});
