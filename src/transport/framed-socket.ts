@@ -55,7 +55,7 @@ export class FramedSocket {
     this.#reader.bodyBytesMax = bytes;
   }
 
-  /** Frames written in one turn of the event loop leave together. */
+  /** Frames written in one turn of the event loop leave together; a large one at once, so that its reader can begin. */
   write(frame: Uint8Array): void {
     if (this.#closed) return;
     for (let at = 0; at < frame.length; at += BATCH_BYTES) {
@@ -64,6 +64,10 @@ export class FramedSocket {
     this.#queueBytes += frame.length;
     this.#writtenBytes += frame.length;
     this.#counters.bytesSent += frame.length;
+    if (frame.length >= AT_ONCE_BYTES) {
+      this.#flush();
+      return;
+    }
     if (this.#flushDue) return;
     this.#flushDue = true;
     // Not `queueMicrotask`, which makes an async resource each time.
@@ -153,6 +157,8 @@ export class FramedSocket {
 
 const settled = Promise.resolve();
 const nothing = new Uint8Array(0);
+/** To make so much takes longer than a write of its own does. */
+const AT_ONCE_BYTES = 8 * 1024;
 const BATCH_BYTES = 256 * 1024;
 /** Places of the queue already written that may stand before they are cut off. */
 const SPENT_MAX = 1024;
