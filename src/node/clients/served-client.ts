@@ -1,6 +1,7 @@
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
 import { defaultFrameBytesMax } from '../../transport/frame.ts';
 import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../errors.ts';
+import { onAborted } from '../requests/abort-signal.ts';
 import type { RequestOptions } from '../requests/request.ts';
 import type { SessionId } from '../sessions/session-record.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
@@ -35,10 +36,16 @@ export class ServedClient implements ChannelOwner {
   readonly #parts: ServedClientParts;
   /** Aborted once nobody waits any more. */
   readonly #gone = new AbortController();
+  readonly #signal = this.#gone.signal;
+  #isGone = false;
   #underWay = 0;
 
   constructor(parts: ServedClientParts) {
     this.#parts = parts;
+    // The first to hear of it; and while one waits, the signal's listener need not come and go with the requests.
+    onAborted(this.#signal, () => {
+      this.#isGone = true;
+    });
   }
 
   receive(message: Uint8Array): void {
@@ -54,9 +61,9 @@ export class ServedClient implements ChannelOwner {
     const finish = (outcome: RequestOutcome): void => {
       this.#underWay -= 1;
       load.requestBytes -= message.length;
-      if (!this.#gone.signal.aborted) this.#tell(head, request, outcome);
+      if (!this.#isGone) this.#tell(head, request, outcome);
     };
-    this.#carryOut(request, { timeoutMs: head.timeoutMs, signal: this.#gone.signal }, finish);
+    this.#carryOut(request, { timeoutMs: head.timeoutMs, signal: this.#signal }, finish);
   }
 
   closed(reason: string): void {
