@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -17,13 +18,16 @@ const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 /** Node refuses 2 GiB. */
 const AT_ONCE_BYTES = 1024 * 1024 * 1024;
 
-/** Twice as many were no better, and the write that brings them takes longer. */
-const ZEROS_AHEAD_BYTES = 1024 * 1024;
+/**
+ * The commit that brings zeros takes several times as long as others. Replicas write the same bytes, so with one amount for all it would be
+ * the same commit on each, and no quorum could do without it. More than 1 MiB were no better.
+ */
+const drawZerosAheadBytes = (): number => randomInt(640, 1025) * 1024;
 
 /** The machine's file system. */
 export function nodeDisk(): Disk {
   return {
-    zerosAheadBytes: ZEROS_AHEAD_BYTES,
+    zerosAheadBytes: drawZerosAheadBytes(),
     async open(path, { create = false, exclusive = false, readOnly = false } = {}) {
       const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0) | (exclusive ? O_EXCL : 0);
       const fd = await open(path, flags, 0o640);
