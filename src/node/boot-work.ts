@@ -2,6 +2,7 @@ import type { ApplyEffect, Effect, LoadEffect, LoadSnapshotEffect, WriteEffect }
 import type { Entry } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Raft } from '../raft/raft.ts';
+import type { WriteRequest } from '../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged } from '../storage/errors.ts';
 import type { Applier } from './applier.ts';
 import type { Boot } from './boot.ts';
@@ -111,9 +112,8 @@ export class BootWork {
 
   #write(effect: WriteEffect): void {
     this.#actions.observe({ kind: 'write', write: effect });
-    const { kind: _, ...request } = effect;
     this.#watch.writeBegun();
-    this.#boot.log.write(request).then(
+    this.#boot.log.write(requestOf(effect)).then(
       () => {
         if (this.#actions.isOver()) return;
         this.#watch.writeEnded();
@@ -255,4 +255,12 @@ export class BootWork {
       storageFailed: (error) => this.#actions.storageFailed(error),
     });
   }
+}
+
+function requestOf(effect: WriteEffect): WriteRequest {
+  const { writeId, hardState, cutFrom, floor, entries } = effect;
+  // Nearly all; V8 takes long to copy an object without one of its fields.
+  if (hardState === undefined && cutFrom === undefined && floor === undefined) return { writeId, entries };
+  const { kind: _, ...request } = effect;
+  return request;
 }

@@ -132,6 +132,11 @@ function issue(
   if (appendFrom !== null) state.issuedBytes += heldBetween(state.log, appendFrom - 1, endIndex);
   const { issuedBytes } = state;
   state.writes.push({ writeId, appendFrom, endIndex, hardState, issuedBytes });
+  // Nearly all; to spread even nothing takes longer than the rest of this.
+  if (hardState === null && cutFrom === null) {
+    effects.push({ kind: 'write', writeId, entries });
+    return;
+  }
   effects.push({
     kind: 'write',
     writeId,

@@ -75,35 +75,37 @@ export function headerLength(group: GroupId, runCount: number): number {
  */
 export function writeHeader(target: Buffer, header: BlockHeader, seed: number): void {
   const length = headerLength(header.group, header.runs.length);
-  target.writeUInt32LE(MAGIC, 0);
-  target.writeUInt8(header.repairs ? VERSION_REPAIRS : VERSION, 4);
-  target.writeUInt8(codecs[header.codec], 5);
-  target.writeUInt8(flagsOf(header), 6);
-  target.writeUInt8(header.group.length, 7);
-  target.writeUInt32LE(length, 8);
-  target.writeUInt32LE(header.bodyLength, 12);
-  target.writeUInt32LE(header.rawLength, 16);
-  target.writeUInt32LE(header.entryCount, 20);
-  target.writeUInt32LE(header.runs.length, 24);
-  target.writeUInt32LE(0, CHECKSUM_AT);
-  target.writeUInt32LE(header.bodyChecksum, 32);
-  target.writeUInt32LE(header.commitOffset, 36);
-  target.writeDoubleLE(header.number, 40);
-  target.writeDoubleLE(header.firstIndex, 48);
-  target.writeDoubleLE(header.predecessor.number, 56);
-  target.writeDoubleLE(header.predecessor.index, 64);
-  target.writeDoubleLE(header.predecessor.term, 72);
-  target.writeDoubleLE(header.hardStateTerm, 80);
-  target.writeDoubleLE(header.durableNumber, 88);
-  target.writeDoubleLE(header.voidFrom, 96);
+  const view = new DataView(target.buffer, target.byteOffset, length);
+  view.setUint32(0, MAGIC, true);
+  view.setUint8(4, header.repairs ? VERSION_REPAIRS : VERSION);
+  view.setUint8(5, codecs[header.codec]);
+  view.setUint8(6, flagsOf(header));
+  view.setUint8(7, header.group.length);
+  view.setUint32(8, length, true);
+  view.setUint32(12, header.bodyLength, true);
+  view.setUint32(16, header.rawLength, true);
+  view.setUint32(20, header.entryCount, true);
+  view.setUint32(24, header.runs.length, true);
+  view.setUint32(CHECKSUM_AT, 0, true);
+  view.setUint32(32, header.bodyChecksum, true);
+  view.setUint32(36, header.commitOffset, true);
+  view.setFloat64(40, header.number, true);
+  view.setFloat64(48, header.firstIndex, true);
+  view.setFloat64(56, header.predecessor.number, true);
+  view.setFloat64(64, header.predecessor.index, true);
+  view.setFloat64(72, header.predecessor.term, true);
+  view.setFloat64(80, header.hardStateTerm, true);
+  view.setFloat64(88, header.durableNumber, true);
+  view.setFloat64(96, header.voidFrom, true);
   let at = headerLengthMin;
   for (const { term, firstIndex } of header.runs) {
-    target.writeDoubleLE(term, at);
-    target.writeDoubleLE(firstIndex, at + 8);
+    view.setFloat64(at, term, true);
+    view.setFloat64(at + 8, firstIndex, true);
     at += RUN_BYTES;
   }
-  target.write(header.group, at, 'latin1');
-  target.writeUInt32LE(crc32(target.subarray(0, length), seed), CHECKSUM_AT);
+  for (let place = 0; place < header.group.length; place += 1)
+    view.setUint8(at + place, header.group.charCodeAt(place));
+  view.setUint32(CHECKSUM_AT, crc32(target.subarray(0, length), seed), true);
 }
 
 function flagsOf({ hasConfiguration, repairs }: BlockHeader): number {

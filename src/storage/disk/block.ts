@@ -160,13 +160,19 @@ function written(
   take: BlockMemory = Buffer.allocUnsafe,
 ): WrittenBody {
   const payloads = entries.map(encodeEntryPayload);
-  // A copy has room for itself alone: see `parseHeader`.
-  const runs = runsOf(entries).slice();
+  const runs = fittedRunsOf(entries);
   const start = headerLength(group, runs.length);
   const rawLength = bodyLengthOf(payloads);
   const bytes = take(start + rawLength);
   writeBody(bytes, start, entries, payloads);
   return { runs, rawLength, bytes, start };
+}
+
+/** Of their very length: see `parseHeader`. Terms never fall, so what ends in the term that it began in is one run. */
+function fittedRunsOf(entries: readonly Entry[]): TermRun[] {
+  const first = entries[0];
+  const isOne = first !== undefined && first.term === entries.at(-1)?.term;
+  return isOne ? [{ term: first.term, firstIndex: first.index }] : runsOf(entries).slice();
 }
 
 function packed(

@@ -153,7 +153,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const log = await openedLog({ shard, found, group, place: this.#placeOf(group) }, verdict, judgement);
     if (verdict.kind === 'clean') {
       // Before anything is written, at the latest. Hundreds of logs would be opened one sync after the other.
-      if (!this.isShared) await shard.inTurn(() => shard.begin([log]));
+      if (!this.isShared) await shard.submitFill(() => shard.begin([log]));
       if (dead !== null) shard.compact(group, dead);
     }
     found.forget(group);

@@ -15,6 +15,19 @@ export interface Mark {
 
 const noMark: Mark = { durableNumber: 0, lowestNumber: 0 };
 
+/** The two slots of one group. */
+interface Slots {
+  readonly group: GroupId;
+  /** The first of them. */
+  place: number;
+  mark: Mark;
+  /** Which was written last, 0 or 1. */
+  turn: number;
+  isUnwritten: boolean;
+  /** The mark that will be set next, if all goes well, as it stands in the file. */
+  prepared: { readonly mark: Mark; readonly bytes: Buffer } | null;
+}
+
 /**
  * What of each group was acknowledged. It is written after each acknowledgement and
  * nobody waits for it; it is synced once nothing was acknowledged for a while, and on close. So it is
@@ -25,13 +38,9 @@ export class MarkFile {
   readonly #file: SlotFile;
   readonly #clock: Clock;
   readonly #onFailed: (error: unknown) => void;
-  readonly #places = new Map<GroupId, number>();
-  readonly #marks = new Map<GroupId, Mark>();
-  readonly #unwritten = new Set<GroupId>();
-  /** Marks that will be set next, if all goes well, as they stand in the file. */
-  readonly #prepared = new Map<GroupId, { readonly mark: Mark; readonly bytes: Buffer }>();
-  /** Which of its two slots each group wrote last, 0 or 1. */
-  readonly #turns = new Map<GroupId, number>();
+  readonly #slots = new Map<GroupId, Slots>();
+  /** In the order in which they came. */
+  readonly #unwritten: Slots[] = [];
   #nextPlace = 0;
   #writing: Promise<void> | null = null;
   #written = false;
@@ -56,41 +65,45 @@ export class MarkFile {
     for (const [slot, record] of records.entries()) {
       if (record.kind !== 'value') continue;
       const { group, durableNumber, lowestNumber } = record.value as Mark & { readonly group: GroupId };
-      marks.#places.set(group, slot - (slot % 2));
-      const other = marks.find(group);
+      const slots = marks.#slots.get(group) ?? marks.#add(group, 0);
+      slots.place = slot - (slot % 2);
+      const other = slots.mark;
       if (durableNumber < other.durableNumber || lowestNumber < other.lowestNumber) continue;
-      marks.#marks.set(group, { durableNumber, lowestNumber });
-      marks.#turns.set(group, slot % 2);
+      slots.mark = { durableNumber, lowestNumber };
+      slots.turn = slot % 2;
     }
     return marks;
   }
 
   get groups(): GroupId[] {
-    return [...this.#marks.keys()];
+    return [...this.#slots.keys()];
   }
 
   /** All zero when nothing is known. */
   find(group: GroupId): Mark {
-    return this.#marks.get(group) ?? noMark;
+    return this.#slots.get(group)?.mark ?? noMark;
   }
 
   /** Neither number ever goes back. */
   set(group: GroupId, moved: Partial<Mark>): void {
-    const known = this.find(group);
+    const slots = this.#slots.get(group) ?? this.#add(group, this.#takePlace());
     // Field by field, since it is done for every block: two spread objects take three times as long.
-    this.#marks.set(group, {
-      durableNumber: moved.durableNumber ?? known.durableNumber,
-      lowestNumber: moved.lowestNumber ?? known.lowestNumber,
-    });
-    this.#unwritten.add(group);
-    this.#write();
+    slots.mark = {
+      durableNumber: moved.durableNumber ?? slots.mark.durableNumber,
+      lowestNumber: moved.lowestNumber ?? slots.mark.lowestNumber,
+    };
+    if (!slots.isUnwritten) this.#unwritten.push(slots);
+    slots.isUnwritten = true;
+    if (this.#writing === null) this.#writeNext();
     this.#timer ??= this.#clock.setTimer(IDLE_MS, () => this.#onIdle());
   }
 
   /** Encodes a mark while the disk is at work for it, so that it only has to be written once it is set. */
   prepare(group: GroupId, durableNumber: number): void {
-    const mark = { durableNumber, lowestNumber: this.find(group).lowestNumber };
-    this.#prepared.set(group, { mark, bytes: this.#encode(group, mark) });
+    const slots = this.#slots.get(group);
+    if (slots === undefined) return;
+    const mark = { durableNumber, lowestNumber: slots.mark.lowestNumber };
+    slots.prepared = { mark, bytes: this.#encode(group, mark) };
   }
 
   /** All that was set is durable when it resolves. */
@@ -111,49 +124,44 @@ export class MarkFile {
   }
 
   /** One write at a time; what came meanwhile follows, the latest only. */
-  #write(): void {
-    if (this.#writing !== null) return;
-    this.#writing = this.#writeAll().then(
-      () => {
-        this.#writing = null;
-        // One that came after the last was written and before this callback ran.
-        if (this.#unwritten.size > 0) this.#write();
-      },
-      (error: unknown) => {
-        this.#writing = null;
-        this.#onFailed(error);
-      },
-    );
+  #writeNext(): void {
+    const slots = this.#unwritten.shift();
+    if (slots === undefined) return;
+    const { group, mark, prepared } = slots;
+    const bytes =
+      prepared !== null && isSame(prepared.mark, mark) ? prepared.bytes : this.#encode(group, mark);
+    slots.isUnwritten = false;
+    slots.prepared = null;
+    slots.turn = 1 - slots.turn;
+    this.#writing = this.#file
+      .writeEncoded(slots.place + slots.turn, bytes)
+      .then(this.#onWritten, this.#onNotWritten);
   }
 
-  async #writeAll(): Promise<void> {
-    for (const group of this.#unwritten) {
-      this.#unwritten.delete(group);
-      const turn = 1 - (this.#turns.get(group) ?? 1);
-      this.#turns.set(group, turn);
-      await this.#file.writeEncoded(this.#placeOf(group) + turn, this.#bytesOf(group));
-      this.#written = true;
-    }
-  }
+  readonly #onWritten = (): void => {
+    this.#writing = null;
+    this.#written = true;
+    this.#writeNext();
+  };
 
-  #bytesOf(group: GroupId): Buffer {
-    const mark = this.find(group);
-    const prepared = this.#prepared.get(group);
-    this.#prepared.delete(group);
-    return prepared !== undefined && isSame(prepared.mark, mark) ? prepared.bytes : this.#encode(group, mark);
-  }
+  readonly #onNotWritten = (error: unknown): void => {
+    this.#writing = null;
+    this.#onFailed(error);
+  };
 
   #encode(group: GroupId, { durableNumber, lowestNumber }: Mark): Buffer {
     return this.#file.encode({ group, durableNumber, lowestNumber });
   }
 
-  #placeOf(group: GroupId): number {
-    const known = this.#places.get(group);
-    if (known !== undefined) return known;
-    const place = this.#nextPlace;
+  #add(group: GroupId, place: number): Slots {
+    const slots = { group, place, mark: noMark, turn: 1, isUnwritten: false, prepared: null };
+    this.#slots.set(group, slots);
+    return slots;
+  }
+
+  #takePlace(): number {
     this.#nextPlace += 2;
-    this.#places.set(group, place);
-    return place;
+    return this.#nextPlace - 2;
   }
 
   /** The timer was set by the first of perhaps many marks: it is set again as long as they come. */

@@ -1,12 +1,12 @@
 import type { Work } from '../../doors/work.ts';
 import type { GroupId } from '../../raft/identity.ts';
-import type { Entry, Index, Term } from '../../raft/log/entry.ts';
+import type { Entry, Index } from '../../raft/log/entry.ts';
 import type { LogFloor, RecoveredLog, WriteRequest } from '../contract.ts';
 import type { StorageFailed } from '../errors.ts';
 import { mistakeInRepair } from '../repair-mistake.ts';
-import type { Backend } from './backends/backend.ts';
+import type { Backend, BlockLocation } from './backends/backend.ts';
 import { Batch, type Draft, type PendingWrite, pack } from './batch.ts';
-import { type BlockPlace, type SealedBlock, seal, sealPlain } from './block.ts';
+import { type SealedBlock, seal, sealPlain } from './block.ts';
 import { CommitMemory } from './commit-memory.ts';
 import { Compression } from './compression.ts';
 import { describeHoles } from './describe-verdict.ts';
@@ -14,6 +14,7 @@ import { type EmptiedShard, emptyFiles, type Fill } from './empty-files.ts';
 import type { FloorRecord } from './floor-file.ts';
 import type { GroupLog, LogShard } from './group-log.ts';
 import { lastBefore } from './live-blocks.ts';
+import { type NextBlock, placeOf, sealDrafts, termBefore } from './next-blocks.ts';
 import { openRecordContent } from './open-record.ts';
 import { recoveredLog } from './recovered-log.ts';
 import type { ShardHost } from './shard-host.ts';
@@ -24,7 +25,7 @@ import type { ShardHost } from './shard-host.ts';
  */
 const PACKED_AHEAD = 2;
 
-/** Entries of logs that are there already: what is written after them must not be cut off by what they fill. */
+/** A turn that is no batch: an open record, or entries of logs that are there already, which must not cut off what is written after them. */
 interface PendingFill {
   /** @returns what tells of it. */
   readonly make: () => Promise<() => void>;
@@ -49,7 +50,6 @@ export class Shard implements LogShard, EmptiedShard {
   /** Writes of the commit that is being made. */
   #underWay = 0;
   #running: Promise<void> | null = null;
-  #turn: Promise<unknown> = Promise.resolve();
   #compaction: Promise<void> = Promise.resolve();
   #willEmptyFiles = false;
   isEnding = false;
@@ -148,14 +148,14 @@ export class Shard implements LogShard, EmptiedShard {
       log.end =
         cutFrom > log.end.index
           ? { ...log.end, number }
-          : { number, index: cutFrom - 1, term: this.#termBefore(log, cutFrom) };
+          : { number, index: cutFrom - 1, term: termBefore(log, cutFrom) };
       this.#host.mark(log.group, number);
     }
   }
 
   /** Brings entries to their place in a log that is begun, and leaves the rest of it. In turn. */
   async fill(fills: readonly Fill[]): Promise<void> {
-    const sealed: { readonly log: GroupLog; readonly block: SealedBlock }[] = [];
+    const sealed: NextBlock[] = [];
     let commitOffset = 0;
     for (const { log, entries } of fills) {
       const body = await pack({ log, entries }, this.#compression);
@@ -193,13 +193,6 @@ export class Shard implements LogShard, EmptiedShard {
     await this.#compaction;
   }
 
-  /** One at a time at the backend, in the order of the calls: a log may be opened while another is written. */
-  inTurn<T>(task: () => Promise<T>): Promise<T> {
-    const mine = this.#turn.then(task);
-    this.#turn = mine.catch(() => {});
-    return mine;
-  }
-
   /** The storage is poisoned: what waits hears why. What is under way hears it from its own commit. */
   rejectQueued(failure: StorageFailed): void {
     for (const turn of this.#queue.splice(0)) for (const { reject } of requestsOf(turn)) reject(failure);
@@ -231,60 +224,68 @@ export class Shard implements LogShard, EmptiedShard {
   }
 
   #packAhead(): void {
-    for (const batch of this.#queue.slice(0, PACKED_AHEAD)) {
+    const queue = this.#queue;
+    for (let place = 0; place < PACKED_AHEAD && place < queue.length; place += 1) {
+      const batch = queue[place];
       if (!(batch instanceof Batch)) continue;
-      const isJoined = batch === this.#queue.at(-1) && !batch.isFull;
+      const isJoined = place === queue.length - 1 && !batch.isFull;
       if (!isJoined) batch.pack(this.#compression);
     }
   }
 
+  /**
+   * Does the work of each turn, then tells. This and what it waits for are kept small: V8 saves all variables of an async function
+   * at each `await`, and what few commits need would cost every one of them.
+   */
   async #run(): Promise<void> {
     // Whatever else is handed over in this run of the event loop's code shares the first commit.
-    await Promise.resolve();
+    await null;
     for (let turn = this.#queue.shift(); turn !== undefined; turn = this.#queue.shift()) {
-      await this.#make(turn);
+      try {
+        const tell = await this.#beginTurn(turn);
+        this.#memory?.release();
+        // Another shard may have failed meanwhile; this is durable all the same.
+        this.#underWay = 0;
+        tell();
+      } catch (cause) {
+        this.#failTurn(turn, cause);
+      }
     }
     this.#running = null;
   }
 
-  /** Does the work in turn, then tells. */
-  async #make(turn: Batch | PendingFill): Promise<void> {
-    const requests = requestsOf(turn);
-    this.#underWay = requests.length;
-    try {
-      if (turn instanceof Batch) turn.pack(this.#compression, this.#memory?.take);
-      this.#packAhead();
-      const tell = await this.inTurn(() => (turn instanceof Batch ? this.#commit(turn) : turn.make()));
-      this.#memory?.release();
-      // Another shard may have failed meanwhile; this is durable all the same.
-      this.#underWay = 0;
-      tell();
-    } catch (cause) {
-      const failure = this.#host.fail('a write or sync failed, so what reached the disk is unknown', cause);
-      this.#underWay = 0;
-      for (const { reject } of requests) reject(failure);
-    }
+  /** @returns what tells of it, once it is done. */
+  #beginTurn(turn: Batch | PendingFill): Promise<() => void> {
+    this.#underWay = requestsOf(turn).length;
+    if (turn instanceof Batch) turn.pack(this.#compression, this.#memory?.take);
+    this.#packAhead();
+    return turn instanceof Batch ? this.#commit(turn) : turn.make();
   }
 
-  async #commit({ drafts, writes }: Batch): Promise<() => void> {
+  #failTurn(turn: Batch | PendingFill, cause: unknown): void {
+    const failure = this.#host.fail('a write or sync failed, so what reached the disk is unknown', cause);
+    this.#underWay = 0;
+    for (const { reject } of requestsOf(turn)) reject(failure);
+  }
+
+  async #commit(batch: Batch): Promise<() => void> {
+    if (batch.drafts.some(needsMoreThanItsBlock)) await this.#writeWhatGoesFirst(batch.drafts);
+    if (batch.packing !== null) await batch.packing;
+    const sealed = sealDrafts(batch.drafts, this.#host.seed);
+    if (sealed.length > 0) await this.#append(sealed);
+    if (batch.floor !== null) await this.#moveFloor(batch.floor.log, batch.floor.to);
+    this.#host.written(batch.writes.length);
+    return batch.resolve;
+  }
+
+  async #writeWhatGoesFirst(drafts: readonly Draft[]): Promise<void> {
     // A block of a term is submitted only after that term's hard state is durable: a block ahead of the
     // hard state then proves that the hard state was lost, and a vote is never guessed.
-    const saving: Promise<void>[] = [];
-    for (const { log, hardState } of drafts) {
-      if (hardState !== null) saving.push(this.#host.saveHardState(log.group, hardState));
-    }
-    if (saving.length > 0) await (saving.length === 1 ? saving[0] : Promise.all(saving));
+    await Promise.all(
+      drafts.map(({ log, hardState }) => hardState && this.#host.saveHardState(log.group, hardState)),
+    );
     for (const { log, hardState } of drafts) log.hardState = hardState ?? log.hardState;
-    if (drafts.some(({ log }) => log.openRecord !== null)) await this.begin(drafts.map(({ log }) => log));
-    const sealed = await this.#seal(drafts);
-    if (sealed.length > 0) await this.#append(sealed);
-    for (const { log, request } of writes) {
-      if (request.floor !== undefined) await this.#moveFloor(log, request.floor);
-    }
-    this.#host.written(writes.length);
-    return () => {
-      for (const { resolve } of writes) resolve();
-    };
+    await this.begin(drafts.map(({ log }) => log));
   }
 
   async #repair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null> {
@@ -314,37 +315,23 @@ export class Shard implements LogShard, EmptiedShard {
     }
   }
 
-  async #seal(drafts: readonly Draft[]): Promise<{ log: GroupLog; block: SealedBlock }[]> {
-    const sealed: { log: GroupLog; block: SealedBlock }[] = [];
-    let commitOffset = 0;
-    for (const { log, firstIndex, entries, body } of drafts) {
-      if (firstIndex === null || body === null) continue;
-      const place = placeOf(log, { firstIndex, repairs: false, commitOffset });
-      // Most bodies are there already, and one caller waits for every turn of the queue of microtasks.
-      const packed = body instanceof Promise ? await body : body;
-      const block = seal(place, packed, this.#host.seed);
-      const last = entries.at(-1);
-      const index = last?.index ?? firstIndex - 1;
-      log.nextNumber += 1;
-      log.end = { number: place.number, index, term: last?.term ?? this.#termBefore(log, firstIndex) };
-      sealed.push({ log, block });
-      commitOffset += block.bytes.length;
-    }
-    return sealed;
+  #append(sealed: readonly NextBlock[]): Promise<void> {
+    const beganAt = this.#host.now();
+    const prepareMarks = (): void => {
+      for (const { log, block } of sealed) this.#host.prepareMark(log.group, block.header.number);
+    };
+    return this.backend
+      .append(sealed.map(blockOf), prepareMarks)
+      .then((locations) => this.#onDurable(sealed, locations, this.#host.now() - beganAt));
   }
 
-  async #append(sealed: readonly { log: GroupLog; block: SealedBlock }[]): Promise<void> {
-    const beganAt = this.#host.now();
-    const locations = await this.backend.append(
-      sealed.map(({ block }) => block),
-      () => {
-        for (const { log, block } of sealed) this.#host.prepareMark(log.group, block.header.number);
-      },
-    );
-    const tookMs = this.#host.now() - beganAt;
-    let [bytes, rawBytes] = [0, 0];
-    for (const [position, { log, block }] of sealed.entries()) {
+  #onDurable(sealed: readonly NextBlock[], locations: readonly BlockLocation[], tookMs: number): void {
+    let bytes = 0;
+    let rawBytes = 0;
+    let position = 0;
+    for (const { log, block } of sealed) {
       const location = locations[position];
+      position += 1;
       if (location === undefined) throw new Error('the backend did not say where a block is');
       const stored = { header: block.header, location };
       if (block.header.repairs) log.blocks.fill(stored);
@@ -374,29 +361,12 @@ export class Shard implements LogShard, EmptiedShard {
     if (log.end.index <= index || !agrees) log.end = { number: log.end.number, index, term };
     this.compact(log.group, { index, lowestNumber });
   }
-
-  #termBefore(log: GroupLog, index: Index): Term {
-    return log.termAt(index - 1) ?? 0;
-  }
 }
 
-/** Of the log's next block. */
-function placeOf(
-  log: GroupLog,
-  { firstIndex, repairs, commitOffset }: Pick<BlockPlace, 'firstIndex' | 'repairs' | 'commitOffset'>,
-): BlockPlace {
-  return {
-    group: log.group,
-    number: log.nextNumber,
-    firstIndex,
-    predecessor: log.end,
-    hardStateTerm: log.hardState.term,
-    durableNumber: log.durableNumber,
-    voidFrom: 0,
-    repairs,
-    commitOffset,
-  };
-}
+const blockOf = ({ block }: NextBlock): SealedBlock => block;
+
+const needsMoreThanItsBlock = ({ log, hardState }: Draft): boolean =>
+  hardState !== null || log.openRecord !== null;
 
 /** Whoever waits for it. */
 function requestsOf(turn: Batch | PendingFill): readonly { readonly reject: (error: Error) => void }[] {

@@ -136,25 +136,13 @@ export class FilesBackend implements Backend {
 
   async append(blocks: readonly SealedBlock[], meanwhile?: () => void): Promise<BlockLocation[]> {
     const segment = this.#growing() ?? (await this.#beginSegment());
-    const [only] = blocks;
-    const bytes =
-      blocks.length === 1 && only !== undefined ? only.bytes : Buffer.concat(blocks.map((b) => b.bytes));
-    let offset = segment.size;
+    const bytes = joined(blocks);
     // Whether the file's length is durable is not known of an earlier run, so nothing is written within it.
     if (segment.hasOldZeros) await cutZeros(segment);
     await this.#write(segment, bytes);
     const syncing = segment.file.sync();
-    const locations = blocks.map(({ bytes: { length } }) => {
-      const location = { backendLocation: { segment, offset, length } satisfies Place };
-      offset += length;
-      return location;
-    });
     // Where it fails nothing is appended any more, so that it does not matter what is noted of it.
-    segment.size += bytes.length;
-    for (const { header, bytes: block } of blocks) {
-      segment.highest.set(header.group, header.number);
-      segment.headers?.add(header, block);
-    }
+    const locations = noteAppended(segment, blocks);
     meanwhile?.();
     await syncing;
     return locations;
@@ -381,6 +369,23 @@ function makeSegment(name: string, file: DiskFile, size: number): Segment {
     isDropped: false,
   };
   return { name, file, size, highest, reads, ...known };
+}
+
+function joined(blocks: readonly SealedBlock[]): Buffer {
+  const first = blocks[0];
+  return blocks.length === 1 && first !== undefined
+    ? first.bytes
+    : Buffer.concat(blocks.map(({ bytes }) => bytes));
+}
+
+function noteAppended(segment: Segment, blocks: readonly SealedBlock[]): BlockLocation[] {
+  return blocks.map(({ header, bytes }) => {
+    const place: Place = { segment, offset: segment.size, length: bytes.length };
+    segment.size += bytes.length;
+    segment.highest.set(header.group, header.number);
+    segment.headers?.add(header, bytes);
+    return { backendLocation: place };
+  });
 }
 
 async function cutZeros(segment: Segment): Promise<void> {
