@@ -60,17 +60,21 @@ export class AddressBook {
     this.#before = before;
     this.#newcomers = state.newcomers;
     this.#hints = hints;
+    this.#tell(state, configuration);
+    return isNews && configuration.voters.length > 0 ? configuration : null;
+  }
+
+  #tell(state: RaftState, configuration: Configuration): void {
     const own = { id: state.self.id, address: this.#ownAddress(state) };
-    const others = [before, configuration.voters.length === 0 ? this.#lastKnown : null];
+    const others = [this.#before, configuration.voters.length === 0 ? this.#lastKnown : null];
     const listed = [configuration, ...others.filter((one) => one !== null)].flatMap(members);
     // Under its own name there is somebody else only elsewhere: at its own address is this one, or was.
-    const peers = peersOf(state, listed, hints, this.#given).filter(
+    const peers = peersOf(state, listed, this.#hints, this.#given).filter(
       ({ id, address }) => id !== own.id || address !== own.address,
     );
     const text = JSON.stringify(peers);
     if (text !== this.#told) this.#transport.setPeers(peers);
     this.#told = text;
-    return isNews && configuration.voters.length > 0 ? configuration : null;
   }
 }
 

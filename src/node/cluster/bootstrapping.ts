@@ -55,9 +55,10 @@ export class Bootstrapping {
   /** null unless this replica waits for a cluster to be founded, and knows what keeps it from being so. */
   get waiting(): BootstrapWaiting | null {
     const { listed } = this.#settings;
+    if (this.#isOver || listed === null) return null;
     const knownBy = this.#actions.mayTakePart() ? this.#recognition.knownBy : [];
     const isHeldUp = this.#founding !== null || this.#differing.length > 0 || knownBy.length > 0;
-    if (this.#isOver || listed === null || !isHeldUp) return null;
+    if (!isHeldUp) return null;
     return {
       members: listed,
       ...(this.#founding?.waitingFor(this.#differing) ?? { unanswered: [], notEmpty: [] }),

@@ -183,9 +183,7 @@ export class Entering {
 
   /** Called after every drain. */
   look(): void {
-    const { putAside } = this.#boot.instance.identity;
-    if (putAside !== undefined && !this.#putAsideTold && this.#logIsEmpty()) this.#actions.putAside(putAside);
-    this.#putAsideTold = true;
+    if (!this.#putAsideTold) this.#tellPutAside();
     // Let in after all, with the id of the cluster from before it was restarted.
     if (this.#bootstrapping.isFounding && !this.#logIsEmpty()) this.#bootstrapping.stop();
     this.#noteInvitation();
@@ -231,6 +229,12 @@ export class Entering {
         this.#adopt(envelope.clusterId);
         return true;
     }
+  }
+
+  #tellPutAside(): void {
+    const { putAside } = this.#boot.instance.identity;
+    if (putAside !== undefined && this.#logIsEmpty()) this.#actions.putAside(putAside);
+    this.#putAsideTold = true;
   }
 
   #noteInvitation(): void {

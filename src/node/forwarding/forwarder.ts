@@ -63,6 +63,7 @@ export class Forwarder {
 
   /** Called after every drain. */
   look(): void {
+    if (this.#handed === null && this.#outgoing.isEmpty) return;
     const { term } = this.#state.hardState;
     const leader = leaderOf(this.#state);
     if (this.#handed !== null && this.#handed.term !== term && leader !== null) {
