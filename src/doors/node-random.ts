@@ -1,4 +1,4 @@
-import { randomFillSync } from 'node:crypto';
+import { randomFillSync, randomInt } from 'node:crypto';
 import type { Random } from './random.ts';
 
 /** The operating system's randomness. */
@@ -19,6 +19,8 @@ export function nodeRandom(): Random {
       if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || from >= to) {
         throw new RangeError(`integer: needs safe integers from < to, got ${from} and ${to}`);
       }
+      // A follower draws with every heartbeat, and bigints are slow.
+      if (to - from < NODES_SPAN_LIMIT) return randomInt(from, to);
       const span = BigInt(to) - BigInt(from);
       // A remainder alone would favour small values: words beyond the last whole multiple are thrown away.
       const limit = WORD_VALUES - (WORD_VALUES % span);
@@ -32,5 +34,6 @@ export function nodeRandom(): Random {
   };
 }
 
+const NODES_SPAN_LIMIT = 2 ** 48;
 const POOL_WORDS = 128;
 const WORD_VALUES = 1n << 64n;
