@@ -171,16 +171,18 @@ const DECODES_PER_MILLE = 125;
 
 /** No byte changes on its way, and nobody changes a message: so whoever gets the bytes may as well get what they were made of. */
 function codecThatRemembers(): EnvelopeCodec {
-  const sent = new WeakMap<Uint8Array, Envelope>();
   return {
     encode: (envelope) => {
-      const bytes = encodeEnvelope(envelope);
-      sent.set(bytes, envelope);
+      const bytes: Remembering = encodeEnvelope(envelope);
+      bytes.envelope = envelope;
       return bytes;
     },
-    decode: (bytes) => sent.get(bytes) ?? decodeEnvelope(bytes),
+    decode: (bytes: Remembering) => bytes.envelope ?? decodeEnvelope(bytes),
   };
 }
+
+/** Not by a `WeakMap`: each of its keys is work for every collection of garbage. */
+type Remembering = Uint8Array & { envelope?: Envelope };
 
 function linksOf(network: SimulatedNetwork): Links {
   return {
