@@ -3,7 +3,7 @@ const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** Where that is too long for a timer, it comes early. Keeps no process alive whose sockets are closed. */
 export function callLater(callback: () => void, ms: number): NodeJS.Timeout {
-  return setTimeout(callback, Math.min(ms, TIMER_MAX_MS)).unref();
+  return setTimeout(callback, Math.min(Math.max(0, ms), TIMER_MAX_MS)).unref();
 }
 
 /** One waits, others wake it. Nothing is lost in between: who waits looks first, in the same turn. */

@@ -38,7 +38,8 @@ const TIMEOUT_MAX_MS = 2 ** 31 - 1;
  * `performance.now()`. An early callback would make the core's `tick` a no-op, so wait for the rest.
  */
 function arm(pending: PendingTimer, due: number, callback: () => void): void {
-  const remainingMs = Math.min(Math.ceil(due - performance.now()), TIMEOUT_MAX_MS);
+  // It may be over already, and of a negative time Node 24 prints a warning.
+  const remainingMs = Math.min(Math.max(0, Math.ceil(due - performance.now())), TIMEOUT_MAX_MS);
   pending.timeout = setTimeout(() => {
     if (performance.now() < due) {
       arm(pending, due, callback);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nodeClock } from '../../src/doors/node-clock.ts';
 
 const clock = nodeClock();
@@ -41,6 +41,14 @@ describe('the machine clock', () => {
     await new Promise<void>((resolve) => clock.setTimer(20, resolve));
     expect(called).toBe(false);
     clock.clearTimer(far);
+  });
+
+  it('asks Node for no negative time where the process stood still while it set a timer', () => {
+    onTestFinished(() => vi.restoreAllMocks());
+    vi.spyOn(performance, 'now').mockReturnValueOnce(1000).mockReturnValueOnce(1005);
+    const asked = vi.spyOn(globalThis, 'setTimeout');
+    clock.clearTimer(clock.setTimer(1, () => {}));
+    expect(asked.mock.calls.map(([, delayMs]) => delayMs)).toEqual([0]);
   });
 
   it('refuses a delay that is no number', () => {
