@@ -4,6 +4,12 @@ import { MalformedFrame } from './errors.ts';
 
 type HeaderValue = string | number | boolean | null | readonly number[] | readonly string[];
 
+/** Values that were checked and written once. */
+export interface WrittenValues {
+  readonly count: number;
+  readonly bytes: Uint8Array;
+}
+
 /** 1 to 64 characters of `A-Z a-z 0-9 . _ -`: a NodeId or a GroupId. */
 export const namePattern = /^[A-Za-z0-9._-]{1,64}$/;
 /** 16 lower-case hex digits: an Incarnation or a ClusterId. */
@@ -16,7 +22,13 @@ export const digestPattern = /^[0-9a-f]{64}$/;
  * same facts, so nothing leaves that the other side would have to refuse: they throw MalformedFrame.
  */
 export class HeaderWriter {
+  readonly #beginning: WrittenValues | null;
   readonly #values: HeaderValue[] = [];
+
+  /** @param beginning - the first values, as another writer made them. */
+  constructor(beginning: WrittenValues | null = null) {
+    this.#beginning = beginning;
+  }
 
   integer(what: string, value: number, min = 0): this {
     if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${what} is ${value}, not a safe integer`);
@@ -94,8 +106,21 @@ export class HeaderWriter {
    */
   pack(payloads: readonly Uint8Array[] = [], headroomBytes = 0): Uint8Array {
     bytes.clear();
-    writeAll(this.#values);
+    bytes.array((this.#beginning?.count ?? 0) + this.#values.length);
+    this.#writeValues();
     return bytes.framed(headroomBytes, payloads);
+  }
+
+  /** Its values, for many headers to begin with. */
+  written(): WrittenValues {
+    bytes.clear();
+    this.#writeValues();
+    return { count: (this.#beginning?.count ?? 0) + this.#values.length, bytes: bytes.copy() };
+  }
+
+  #writeValues(): void {
+    if (this.#beginning !== null) bytes.bytes(this.#beginning.bytes);
+    writeAll(this.#values);
   }
 
   #push(value: HeaderValue): this {
@@ -107,13 +132,15 @@ export class HeaderWriter {
 const bytes = new ByteWriter();
 
 function writeAll(values: readonly HeaderValue[]): void {
-  bytes.array(values.length);
   for (const value of values) {
     if (typeof value === 'number') bytes.number(value);
     else if (typeof value === 'string') bytes.text(value);
     else if (value === null) bytes.uint8(0xc0);
     else if (typeof value === 'boolean') bytes.uint8(value ? 0xc3 : 0xc2);
-    else writeAll(value);
+    else {
+      bytes.array(value.length);
+      writeAll(value);
+    }
   }
 }
 

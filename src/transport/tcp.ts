@@ -201,13 +201,13 @@ class TcpEndpoint implements TcpTransport {
   /** A frame, in pieces. */
   #encode(envelope: Envelope, peer: LinkTarget): readonly Uint8Array[] | null {
     try {
-      const [frame, ...rest] = encodeInPieces(envelope, frameHeadBytes);
-      const bodyBytes = rest.reduce((sum, { length }) => sum + length, frame.length - frameHeadBytes);
+      const pieces = encodeInPieces(envelope, frameHeadBytes);
+      const bodyBytes = lengthOf(pieces) - frameHeadBytes;
       if (bodyBytes > this.#settings.frameBytesMax) {
         throw new MalformedFrame(`${bodyBytes} bytes, and frameBytesMax is ${this.#settings.frameBytesMax}`);
       }
-      sealFrame(frame, rest);
-      return [frame, ...rest];
+      sealFrame(pieces[0], pieces.slice(1));
+      return pieces;
     } catch (error) {
       if (!(error instanceof MalformedFrame)) throw error;
       this.#counters.badFrames += 1;
@@ -218,7 +218,7 @@ class TcpEndpoint implements TcpTransport {
   }
 
   #enqueue(frame: readonly Uint8Array[], link: TcpLink, lane: Lane): void {
-    const bytes = frame.reduce((sum, { length }) => sum + length, 0);
+    const bytes = lengthOf(frame);
     const queued = link.queuedBytesBefore(lane);
     // An empty queue takes any message, or one larger than the bound would never leave. The newest is
     // dropped: what waits is what the peer needs first.
@@ -290,6 +290,9 @@ class TcpEndpoint implements TcpTransport {
     });
   }
 }
+
+const lengthOf = (pieces: readonly Uint8Array[]): number =>
+  pieces.reduce((sum, { length }) => sum + length, 0);
 
 const inboundKey = ({ sender, lane }: TcpInbound): string | null =>
   sender && `${sender.id} ${sender.incarnation} ${sender.boot} ${lane}`;

@@ -1,8 +1,10 @@
 import type { Envelope } from '../raft/message.ts';
-import { MalformedFrame } from './errors.ts';
 import { HeaderReader } from './header-reader.ts';
 import { HeaderWriter } from './header-writer.ts';
 import { readMessage, writeMessage } from './wire-message.ts';
+import { readRoute, routeValues, writtenRoute } from './wire-route.ts';
+
+export { protocolVersion } from './wire-route.ts';
 
 /**
  * The bytes of an envelope: one msgpack array as header (wire version, who to whom, message kind, the
@@ -10,9 +12,6 @@ import { readMessage, writeMessage } from './wire-message.ts';
  * entries, or a snapshot's configuration and data.
  * One envelope has one encoding. The same facts are checked when encoding and when decoding.
  */
-
-/** Told in the handshake and written in every envelope. Any change of the format is another version. */
-export const protocolVersion = 2;
 
 /**
  * The envelope as bytes of its own, sharing nothing with it.
@@ -46,16 +45,7 @@ function written(envelope: Envelope): {
   readonly header: HeaderWriter;
   readonly payloads: readonly Uint8Array[];
 } {
-  const { clusterId, group, from, to } = envelope;
-  const header = new HeaderWriter()
-    .integer('wire version', protocolVersion)
-    .name('group', group)
-    .hexIdOrNull('clusterId', clusterId)
-    .name('from.id', from.id)
-    .hexId('from.incarnation', from.incarnation)
-    .integer('from.boot', from.boot, 1)
-    .name('to.id', to.id)
-    .hexIdOrNull('to.incarnation', to.incarnation);
+  const header = new HeaderWriter(writtenRoute(envelope));
   return { header, payloads: writeMessage(envelope.message, header) };
 }
 
@@ -69,21 +59,7 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   const reader = new HeaderReader(plain);
   const valueCount = reader.arrayLength('header');
-  const version = reader.integer('wire version');
-  if (version !== protocolVersion) {
-    throw new MalformedFrame(`wire version ${version}; this side speaks ${protocolVersion}`);
-  }
-  const group = reader.name('group');
-  const clusterId = reader.hexIdOrNull('clusterId');
-  const from = {
-    id: reader.name('from.id'),
-    incarnation: reader.hexId('from.incarnation'),
-    boot: reader.integer('from.boot', 1),
-  };
-  const to = { id: reader.name('to.id'), incarnation: reader.hexIdOrNull('to.incarnation') };
-  const message = readMessage(reader, valueCount - ENVELOPE_VALUES, plain);
+  const { clusterId, group, from, to } = readRoute(reader);
+  const message = readMessage(reader, valueCount - routeValues, plain);
   return { clusterId, group, from, to, message };
 }
-
-/** Header values before those of the message. */
-const ENVELOPE_VALUES = 8;

@@ -68,6 +68,48 @@ describe('an envelope', () => {
   });
 });
 
+describe('envelopes of one sender', () => {
+  const from = { id: 'n1', incarnation: '00000000000000aa', boot: 3 };
+  const comesBack = (sent) => expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
+
+  it('each say their own group, cluster and receiver, however many there are', () => {
+    const rests = ['default', 'other'].flatMap((group) =>
+      [null, '00000000000000cc'].flatMap((clusterId) =>
+        ['n2', 'n3', 'n4'].flatMap((id) =>
+          [null, '00000000000000bb'].map((incarnation) => ({
+            group,
+            clusterId,
+            from,
+            to: { id, incarnation },
+          })),
+        ),
+      ),
+    );
+    for (const rest of [...rests, ...rests.toReversed()]) comesBack(envelope(query, rest));
+  });
+
+  it('say who sends and receives now, where those were changed in place', () => {
+    const sent = envelope(query, { from: { ...from } });
+    const changes = [
+      [sent.from, { boot: 4 }],
+      [sent.from, { id: 'n5' }],
+      [sent.from, { incarnation: '00000000000000ab' }],
+      [sent.to, { id: 'n6' }],
+    ];
+    comesBack(sent);
+    for (const [who, change] of changes) {
+      Object.assign(who, change);
+      comesBack(sent);
+    }
+  });
+
+  it('are refused each time where a name is none', () => {
+    comesBack(envelope(query, { from }));
+    const encode = () => encodeEnvelope(envelope(query, { from, group: 'no name' }));
+    expect([reasonOf(encode), reasonOf(encode)]).toEqual(Array(2).fill('group "no name" is no name'));
+  });
+});
+
 describe('an envelope in pieces', () => {
   const sent = (...sizes: number[]) => {
     const entries = sizes.map((size, at) => command(11 + at, 5, ...new Uint8Array(size).fill(at + 1)));
