@@ -4,6 +4,7 @@ import { errorReason } from './error-reason.ts';
 import { MalformedFrame } from './errors.ts';
 import { FrameReader } from './frame.ts';
 import { handshakeBytesMax } from './handshake.ts';
+import { matchWithGarbage } from './young-garbage.ts';
 
 /** Whoever owns a connection hears of it by these. None is called after `onClosed`. */
 export interface SocketOwner {
@@ -64,6 +65,7 @@ export class FramedSocket {
     this.#queueBytes += frame.length;
     this.#writtenBytes += frame.length;
     this.#counters.bytesSent += frame.length;
+    matchWithGarbage(frame.length);
     if (frame.length >= AT_ONCE_BYTES) {
       this.#flush();
       return;
@@ -142,6 +144,7 @@ export class FramedSocket {
   #read(chunk: Uint8Array): void {
     if (this.#closed) return;
     this.#counters.bytesReceived += chunk.length;
+    matchWithGarbage(COPIES_OF_RECEIVED * chunk.length);
     try {
       this.#reader.push(chunk);
       for (let body = this.#reader.next(); body !== null; body = this.#reader.next()) {
@@ -159,6 +162,8 @@ const settled = Promise.resolve();
 const nothing = new Uint8Array(0);
 /** To make so much takes longer than a write of its own does. */
 const AT_ONCE_BYTES = 8 * 1024;
+/** As it is read, as a part of a frame that came in pieces, and as what the state machine is given. */
+const COPIES_OF_RECEIVED = 3;
 const BATCH_BYTES = 256 * 1024;
 /** Places of the queue already written that may stand before they are cut off. */
 const SPENT_MAX = 1024;
