@@ -35,8 +35,8 @@ export function clientTarget(cluster: ServingCluster, consistency: ReadConsisten
     replicas: (): readonly NodeId[] => cluster.machineIds,
     propose: (replica, command, options) =>
       cluster.machine(replica).call((node) => node.propose(command, options)) ?? refused(),
-    read: (replica, query, options) =>
-      cluster.machine(replica).call((node) => node.read(query, { ...options, consistency })) ?? refused(),
+    read: (replica, query, { timeoutMs }) =>
+      cluster.machine(replica).call((node) => node.read(query, { timeoutMs, consistency })) ?? refused(),
     openSession: (replica, options): Promise<SessionToken> =>
       cluster.machine(replica).call(async (node) => (await node.session(options)).token) ?? refused(),
     proposeIn: (replica, token, command, options) =>

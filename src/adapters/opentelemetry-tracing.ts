@@ -89,7 +89,7 @@ class Tracing {
     const parent = context.active();
     const span = this.#tracer.startSpan(
       'raft.propose',
-      { attributes: { ...attributesOf(message), 'raft.command.bytes': message.payloadBytes } },
+      { attributes: { 'raft.command.bytes': message.payloadBytes, ...attributesOf(message) } },
       parent,
     );
     this.#proposals.set(message, { span, context: trace.setSpan(parent, span) });
@@ -124,7 +124,7 @@ class Tracing {
     if (propose?.entry?.term !== message.term) return;
     const proposal = this.#proposals.get(propose);
     if (proposal === undefined) return;
-    const attributes = { ...attributesOf(message), 'raft.index': message.index, 'raft.term': message.term };
+    const attributes = { 'raft.index': message.index, 'raft.term': message.term, ...attributesOf(message) };
     const span = this.#tracer.startSpan('raft.apply', { attributes }, proposal.context);
     this.#applies.set(message, span);
     const within = trace.setSpan(proposal.context, span);

@@ -163,7 +163,7 @@ export class Silence {
       if (known !== undefined) this.#forget(group);
     } else if (known === undefined || !isSameOffer(known, offer)) {
       if (known !== undefined) this.#forget(group);
-      if (offer.members.length > 0) this.#led.set(group, { ...offer, ticks: 0 });
+      if (offer.members.length > 0) this.#led.set(group, { ticks: 0, ...offer });
     } else {
       known.ticks += 1;
       if (known.ticks === IDLE_TICKS) this.#bodies = null;

@@ -13,7 +13,12 @@ export function writeProposeRequest(
   writer: HeaderWriter,
 ): Uint8Array[] {
   writer.requestId(requestId).integer('leaderTerm', term, 1);
-  const entries = proposals.map((proposal, position) => ({ ...proposal, index: position + 1, term }));
+  const entries = proposals.map(({ kind, payload }, position) => ({
+    kind,
+    payload,
+    index: position + 1,
+    term,
+  }));
   return writeEntries(entries, boundsIn(term), writer);
 }
 

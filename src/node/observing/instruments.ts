@@ -170,7 +170,13 @@ export class Instruments {
       const lastIndex = (log.runs[position + 1]?.firstIndex ?? log.lastIndex + 1) - 1;
       const range = { from: Math.max(from, firstIndex), to: Math.min(to, lastIndex) };
       if (range.from > range.to) continue;
-      const message: RangeMessage = { ...this.node, ...range, term };
+      const message: RangeMessage = {
+        id: this.node.id,
+        group: this.node.group,
+        from: range.from,
+        to: range.to,
+        term,
+      };
       channels[stage].publish(message);
     }
   }

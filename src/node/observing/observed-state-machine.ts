@@ -40,7 +40,7 @@ function traced<Result>(
   call: () => Result | Promise<Result>,
 ): Result | Promise<Result> {
   const { start, end, asyncStart, asyncEnd, error } = channels.apply;
-  const message: ApplyMessage = { ...node, index, term, around: null };
+  const message: ApplyMessage = { id: node.id, group: node.group, index, term, around: null };
   start.publish(message);
   const fail = (failure: unknown): void => {
     message.error = failure;

@@ -131,7 +131,8 @@ class ObservedLog implements LogStorage {
     if (!channels.storageWrite.hasSubscribers) return this.#write(request);
     let bytes = 0;
     for (const entry of request.entries) bytes += entryBytes(entry);
-    const message = { ...this.#instruments.node, entries: request.entries.length, bytes };
+    const { id, group } = this.#instruments.node;
+    const message = { id, group, entries: request.entries.length, bytes };
     return channels.storageWrite.tracePromise(() => this.#write(request), message);
   }
 

@@ -90,7 +90,8 @@ export class ProposalQueue<Result> {
 
   #traced(kind: QueuedProposal['kind'], payload: Uint8Array, options: ProposeOptions): Promise<unknown> {
     if (!channels.propose.hasSubscribers) return this.#propose({ kind, payload, message: null }, options);
-    const message: ProposeMessage = { ...this.#instruments.node, payloadBytes: payload.length, entry: null };
+    const { id, group } = this.#instruments.node;
+    const message: ProposeMessage = { id, group, payloadBytes: payload.length, entry: null };
     return channels.propose.tracePromise(() => this.#propose({ kind, payload, message }, options), message);
   }
 

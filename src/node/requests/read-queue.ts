@@ -129,7 +129,8 @@ export class ReadQueue<Query, Answer> {
 
   read(query: Query, consistency: ReadConsistency, options: ReadOptions): Promise<Answer> {
     if (!channels.read.hasSubscribers) return this.#read(query, consistency, options);
-    const message = { ...this.#instruments.node, consistency };
+    const { id, group } = this.#instruments.node;
+    const message = { id, group, consistency };
     return channels.read.tracePromise(() => this.#read(query, consistency, options), message);
   }
 

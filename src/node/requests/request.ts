@@ -24,6 +24,14 @@ export interface ProposeOptions extends RequestOptions {
   readonly whenNoLeader?: 'fail' | 'wait' | undefined;
 }
 
+/** Field by field: for `{ ...options, timeoutMs }` V8 makes a new kind of object each time, which slows whoever reads it. */
+export function withTimeout(
+  { signal, forward, whenNoLeader }: ProposeOptions,
+  timeoutMs: number,
+): ProposeOptions & { readonly timeoutMs: number } {
+  return { timeoutMs, signal, forward, whenNoLeader };
+}
+
 /** One caller: settles once, whichever of result, timeout, abort and failure comes first. */
 export class Request<T> {
   readonly promise: Promise<T>;

@@ -1,6 +1,6 @@
 import type { Clock } from '../../doors/clock.ts';
 import { KontikiError, OutcomeUnknown } from '../errors.ts';
-import type { ProposeOptions } from '../requests/request.ts';
+import { type ProposeOptions, withTimeout } from '../requests/request.ts';
 
 /**
  * Makes another attempt whenever the outcome of one is lost, until the time of the call is over. Only for what is applied
@@ -20,7 +20,7 @@ export async function keepAsking<T>(
   let lost: OutcomeUnknown | null = null;
   for (let timeoutMs = options.timeoutMs; ; timeoutMs = deadline - clock.now()) {
     try {
-      return await attempt({ ...options, timeoutMs });
+      return await attempt(withTimeout(options, timeoutMs));
     } catch (error) {
       const isLost = error instanceof OutcomeUnknown;
       if (!isLost && lost !== null && error instanceof KontikiError && error.outcomeKnown) {

@@ -2,7 +2,7 @@ import type { Clock } from '../../doors/clock.ts';
 import type { Random } from '../../doors/random.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { TakeMemory } from '../../transport/byte-writer.ts';
-import type { ProposeOptions } from '../requests/request.ts';
+import { type ProposeOptions, withTimeout } from '../requests/request.ts';
 import type { CommandCodec } from '../state-machine.ts';
 import { AppliedSessions } from './applied-sessions.ts';
 import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
@@ -115,6 +115,6 @@ export class NodeSessions<Command, Result> {
     const timeoutMs = this.#parts.persistsForMs(options);
     if (timeoutMs === null) return this.attempt(record, options);
     const attempt = (limits: ProposeOptions): Promise<SessionOutcome> => this.attempt(record, limits);
-    return keepAsking(this.#parts.clock, { ...options, timeoutMs }, attempt, onLost);
+    return keepAsking(this.#parts.clock, withTimeout(options, timeoutMs), attempt, onLost);
   }
 }
