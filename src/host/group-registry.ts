@@ -23,8 +23,8 @@ export class GroupRegistry {
   #log: LogStorage;
   #boot: number;
   readonly #records: LogRecords;
-  /** At the opening, noted or not. */
-  readonly #foundLogs: readonly GroupId[];
+  /** Logs that may be there without a record: found at the opening, or used since by a group that has no cluster yet. */
+  readonly #unnoted: Set<GroupId>;
   readonly #snapshots: SnapshotStorage;
   /** The latest; null: there is none. */
   #snapshot: SnapshotMeta | null;
@@ -38,7 +38,7 @@ export class GroupRegistry {
   private constructor(instance: StorageInstance, { log, records, snapshots, snapshot }: OpenedRegistry) {
     this.#log = log;
     this.#boot = instance.identity.boot;
-    this.#foundLogs = instance.groups ?? [];
+    this.#unnoted = new Set(instance.groups);
     this.#records = records;
     this.#snapshots = snapshots;
     this.#snapshot = snapshot;
@@ -80,7 +80,12 @@ export class GroupRegistry {
 
   /** A name that no log ever had. */
   freeName(group: GroupId): GroupId {
-    return this.#records.freeName(group, this.#foundLogs);
+    return this.#records.freeName(group, this.#unnoted);
+  }
+
+  /** A group uses the log of its own name, of which nothing is noted yet: no other may be given that. */
+  reserve(name: GroupId): void {
+    this.#unnoted.add(name);
   }
 
   /** All or none; durable when it resolves. */

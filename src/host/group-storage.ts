@@ -73,10 +73,9 @@ export class GroupStorage implements Storage {
     const group = this.#group;
     const known = registry.find(group);
     if (known !== null) return known;
-    const isFree = !registry.isTaken(group);
-    return isFree
-      ? { group, log: group, use: 'live', incarnation: null, clusterId: null }
-      : this.#begin(registry, { clusterId: null });
+    if (registry.isTaken(group)) return this.#begin(registry, { clusterId: null });
+    registry.reserve(group);
+    return { group, log: group, use: 'live', incarnation: null, clusterId: null };
   }
 
   async #begin(registry: GroupRegistry, { before, ...life }: NewLife): Promise<LogRecord> {

@@ -49,12 +49,12 @@ export class LogRecords {
     return this.#records.get(log) ?? null;
   }
 
-  /** A name that no log ever had. @param unnoted - those that single nodes may have left. */
-  freeName(group: GroupId, unnoted: readonly GroupId[]): GroupId {
+  /** A name that no log ever had. @param unnoted - those that may be there without a record. */
+  freeName(group: GroupId, unnoted: ReadonlySet<GroupId>): GroupId {
     for (let life = 2; ; life += 1) {
       const ending = `.${life}`;
       const name = `${group.slice(0, NAME_MAX - ending.length)}${ending}`;
-      if (!this.#records.has(name) && !unnoted.includes(name)) return name;
+      if (!this.#records.has(name) && !unnoted.has(name)) return name;
     }
   }
 }
