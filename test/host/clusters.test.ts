@@ -86,10 +86,43 @@ describe('a folder that single nodes and hosts use in turn', () => {
     expect(await (await host.open('o.2', group())).read('total')).toBe(7);
   });
 
+  it('gives the next life of a group no log that another group has open, and is not founded in yet', async () => {
+    const place = await folder();
+    const host = await RaftHost.open(place());
+    onTestFinished(() => host.close());
+    await (await host.open('o', group())).propose(1);
+    await host.remove('o');
+    const unfounded = await host.open('o.2', group([...alone, { id: 'n2', address: 'n2' }]));
+    expect(await (await host.open('o', group())).propose(1)).toBe(1);
+    await unfounded.close();
+    await (await host.open('o.2', group())).propose(7);
+    await host.remove('o');
+    await host.close();
+    const again = await RaftHost.open(place());
+    onTestFinished(() => again.close());
+    expect(await (await again.open('o.2', group())).read('total')).toBe(7);
+  });
+
+  it('gives a node back the group that it began, after a host has served it beside another', async () => {
+    const place = await folder();
+    const first = await RaftNode.open({ ...place(), ...group(), group: 'users' });
+    await first.propose(3);
+    await first.close();
+    const host = await RaftHost.open(place());
+    for (const name of ['users', 'orders']) await (await host.open(name, group())).propose(4);
+    await host.close();
+    const node = await RaftNode.open({ ...place(), ...group(), group: 'users' });
+    expect(await node.read('total')).toBe(7);
+    await node.close();
+    await expect(RaftNode.open({ ...place(), ...group(), group: 'orders' })).rejects.toThrow(
+      /Open it with `RaftHost`/,
+    );
+  });
+
   it.each([
     ['default', 1, true],
     ['default', 2, false],
-    ['users', 1, true],
+    ['users', 1, false],
   ])('gives a node the group %s in its life %i: %s', async (name, lives, isGiven) => {
     const place = await folder();
     const host = await RaftHost.open(place());
