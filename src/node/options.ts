@@ -27,7 +27,8 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
    * The first members of a new cluster, the same list in the same order on every one of them, this one
    * included. While the storage is empty they found it, unless a cluster knows them already: a replica whose disk
    * was emptied asks to be let in again. Ever after the list only says where they may be found. Whoever founded a
-   * cluster alone is given `join` instead once others have joined; see docs/identity.md.
+   * cluster alone is given `join` instead once others have joined; see docs/identity.md. Of each member only `id` and
+   * `address` are read: every replica gives its own `metadata`.
    */
   readonly bootstrap?: { readonly members: readonly BootstrapMember[] } | undefined;
   /**
