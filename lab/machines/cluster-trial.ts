@@ -1,5 +1,5 @@
+import { isPromiseLike } from '../../src/doors/promise-like.ts';
 import { CommandRefused } from '../../src/node/errors.ts';
-import { isPromiseLike } from '../../src/node/promise-like.ts';
 import type { CommandCodec, StateMachine } from '../../src/node/state-machine.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { emptyConfiguration, members } from '../../src/raft/membership/configuration.ts';

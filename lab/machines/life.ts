@@ -1,5 +1,5 @@
+import { isPromiseLike } from '../../src/doors/promise-like.ts';
 import { CommandRefused } from '../../src/node/errors.ts';
-import { isPromiseLike } from '../../src/node/promise-like.ts';
 import { SimulatedRandom } from '../world/simulated/random.ts';
 import { textOf } from './calls.ts';
 import { FaultFound, fail } from './fault.ts';

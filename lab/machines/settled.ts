@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers';
-import { isPromiseLike } from '../../src/node/promise-like.ts';
+import { isPromiseLike } from '../../src/doors/promise-like.ts';
 import { fail } from './fault.ts';
 
 const PENDING = Symbol('pending');

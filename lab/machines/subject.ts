@@ -1,6 +1,6 @@
+import { isPromiseLike } from '../../src/doors/promise-like.ts';
 import { msgpackCodec, userCodec } from '../../src/node/command-codec.ts';
 import { InvalidOptions } from '../../src/node/errors.ts';
-import { isPromiseLike } from '../../src/node/promise-like.ts';
 import type { CommandCodec } from '../../src/node/state-machine.ts';
 import { shown } from '../../src/raft/option-mistakes.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from './options.ts';

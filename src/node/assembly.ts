@@ -1,6 +1,7 @@
 import type { Clock } from '../doors/clock.ts';
 import { nodeClock } from '../doors/node-clock.ts';
 import { nodeRandom } from '../doors/node-random.ts';
+import { isPromiseLike } from '../doors/promise-like.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { Applier } from './applier.ts';
 import { OwnAddress } from './cluster/own-address.ts';
@@ -12,7 +13,6 @@ import { observedStateMachine } from './observing/observed-state-machine.ts';
 import { ObservedStorage } from './observing/observed-storage.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
 import { clockInOwnContext } from './own-context.ts';
-import { isPromiseLike } from './promise-like.ts';
 import { Replica } from './replica.ts';
 import { PendingRequests } from './requests/pending-requests.ts';
 import { ProposalQueue } from './requests/proposal-queue.ts';

@@ -1,6 +1,7 @@
 import { connect as connectPlain, type Socket } from 'node:net';
 import { connect, createServer, type PeerCertificate, TLSSocket } from 'node:tls';
 import type { Clock } from '../doors/clock.ts';
+import { isPromiseLike } from '../doors/promise-like.ts';
 import type { NodeId } from '../raft/identity.ts';
 import type { Address } from './address.ts';
 import { errorReason } from './error-reason.ts';
@@ -163,9 +164,9 @@ function doubtOf(
 function judged(name: 'isOf' | 'isClient', judge: () => unknown): boolean | string {
   try {
     const answer = judge();
-    if (!(answer instanceof Promise)) return Boolean(answer);
+    if (!isPromiseLike(answer)) return Boolean(answer);
     // Whatever it comes to: it would let in everybody.
-    answer.catch(() => {});
+    Promise.resolve(answer).catch(() => {});
     return `tls.${name} gave a promise`;
   } catch (error) {
     return `tls.${name} threw ${String(error)}`;

@@ -1,5 +1,6 @@
 import { connect, createServer } from 'node:net';
 import { connect as connectEncrypted } from 'node:tls';
+import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TransportFailed } from '../../src/transport/errors.ts';
 import { encodeHello } from '../../src/transport/handshake.ts';
@@ -88,6 +89,11 @@ describe('encrypted links', () => {
   it.each([
     ['throws', () => JSON.parse('{'), /that of n2: tls\.isOf threw SyntaxError/],
     ['rejects', () => Promise.reject(new Error('no')), /that of n2: tls\.isOf gave a promise/],
+    [
+      'gives one of another realm',
+      runInNewContext('async () => false'),
+      /that of n2: tls\.isOf gave a promise/,
+    ],
     ['gives a promise', async () => true, /that of n2: tls\.isOf gave a promise/],
   ])('are refused by an `isOf` that %s, and the process goes on', async (_, isOf, why) => {
     const n1 = await world.open('n1', { tls: { ...certificateOf('n1'), isOf: isOf as () => boolean } });

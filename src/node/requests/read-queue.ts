@@ -1,11 +1,11 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { Clock } from '../../doors/clock.ts';
+import { isPromiseLike } from '../../doors/promise-like.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { Overloaded, ReadFailed, TooStale } from '../errors.ts';
 import { channels } from '../observing/channels.ts';
 import type { Instruments } from '../observing/instruments.ts';
-import { isPromiseLike } from '../promise-like.ts';
 import { RenewedMap } from '../renewed-map.ts';
 import { RenewedSet } from '../renewed-set.ts';
 import { CommonTimer } from './common-timer.ts';

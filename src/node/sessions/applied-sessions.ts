@@ -1,6 +1,6 @@
+import { isPromiseLike } from '../../doors/promise-like.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
 import type { Answer } from '../answer.ts';
-import { isPromiseLike } from '../promise-like.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import type { CommandCodec } from '../state-machine.ts';
 import type { ChunkReader } from './chunk-reader.ts';

@@ -1,6 +1,6 @@
+import { isPromiseLike } from '../../doors/promise-like.ts';
 import { readWholeLE } from '../../doors/whole-number.ts';
 import { StorageRefused } from '../../storage/errors.ts';
-import { isPromiseLike } from '../promise-like.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import type { KeptResult, SessionContent, SessionTableContent } from './session-table.ts';
 
