@@ -16,6 +16,7 @@ import { benchSnapshot } from './snapshot.ts';
 import { benchStorage } from './storage.ts';
 import { benchSustained } from './sustained.ts';
 import { benchToxiproxy } from './toxiproxy.ts';
+import { tellingWithheldTime } from './withheld-time.ts';
 
 /** On the disk of this directory, which is the one to be measured. */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
@@ -44,7 +45,7 @@ if (unknown.length > 0) {
 } else {
   console.log(`Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown processor'}`);
   for (const [name, run] of Object.entries(sections)) {
-    if (asked.size === 0 || asked.has(name)) await run(asked.get(name));
+    if (asked.size === 0 || asked.has(name)) await tellingWithheldTime(() => run(asked.get(name)));
   }
 }
 
