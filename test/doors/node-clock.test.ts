@@ -44,7 +44,9 @@ describe('the machine clock', () => {
   });
 
   it('asks Node for no negative time where the process stood still while it set a timer', () => {
-    onTestFinished(() => vi.restoreAllMocks());
+    onTestFinished(() => {
+      vi.restoreAllMocks();
+    });
     vi.spyOn(performance, 'now').mockReturnValueOnce(1000).mockReturnValueOnce(1005);
     const asked = vi.spyOn(globalThis, 'setTimeout');
     clock.clearTimer(clock.setTimer(1, () => {}));

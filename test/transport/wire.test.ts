@@ -70,7 +70,7 @@ describe('an envelope', () => {
 
 describe('envelopes of one sender', () => {
   const from = { id: 'n1', incarnation: '00000000000000aa', boot: 3 };
-  const comesBack = (sent) => expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
+  const comesBack = (sent: Envelope) => expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
 
   it('each say their own group, cluster and receiver, however many there are', () => {
     const rests = ['default', 'other'].flatMap((group) =>
@@ -95,7 +95,7 @@ describe('envelopes of one sender', () => {
       [sent.from, { id: 'n5' }],
       [sent.from, { incarnation: '00000000000000ab' }],
       [sent.to, { id: 'n6' }],
-    ];
+    ] as const;
     comesBack(sent);
     for (const [who, change] of changes) {
       Object.assign(who, change);
