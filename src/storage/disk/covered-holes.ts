@@ -1,3 +1,4 @@
+import type { Index } from '../../raft/log/entry.ts';
 import type { LogHole, LogPosition, SnapshotMeta } from '../contract.ts';
 import { describeHoles } from './describe-verdict.ts';
 import type { FloorRecord } from './floor-file.ts';
@@ -44,9 +45,13 @@ export function judgeAfterSnapshot(
     lowestNumber: floor?.lowestNumber ?? 1,
     durableNumber: floor?.durableNumber ?? 0,
   };
-  // The snapshot's last entry is held, so a hole that begins before it ends before it.
+  const covered = coveredUpTo(index, holes, end);
+  return { verdict: recover({ ...records, floor: raised }), floor: raised, covered };
+}
+
+/** @param index - of the snapshot's last entry. That is held, so a hole that begins before it ends before it. */
+export function coveredUpTo(index: Index, holes: readonly LogHole[], end: LogPosition): Covered {
   const within = holes.filter(({ from }) => from <= index);
   const report = `${describeHoles(within, { end, missing: [] })}. The snapshot of entry ${index} makes up for it`;
-  const covered = { holes: within.map(({ from, to }) => ({ from, to })), report };
-  return { verdict: recover({ ...records, floor: raised }), floor: raised, covered };
+  return { holes: within.map(({ from, to }) => ({ from, to })), report };
 }

@@ -1,6 +1,7 @@
 import type { Configuration } from '../../raft/membership/configuration.ts';
-import type { LogDamage, SnapshotMeta } from '../contract.ts';
+import type { CoveredDamage, LogDamage, SnapshotMeta } from '../contract.ts';
 import { persistently } from './backends/unreadable.ts';
+import { coveredUpTo } from './covered-holes.ts';
 import { describeHoles, describeLostSnapshot } from './describe-verdict.ts';
 import { GroupLog } from './group-log.ts';
 import { isHole, lastBefore } from './live-blocks.ts';
@@ -39,7 +40,8 @@ export async function reopenedLog(
   }
   const isSnapshotLost = snapshot !== undefined && log.floor.index > (snapshot?.index ?? 0);
   if (isSnapshotLost) blocks.commit(log.floor);
-  const start = isSnapshotLost || isCovered(log, snapshot ?? null) ? (snapshot ?? nothing) : log.floor;
+  const covered = isSnapshotLost ? null : coveredOf(log, snapshot ?? null);
+  const start = isSnapshotLost || covered !== null ? (snapshot ?? nothing) : log.floor;
   const { index, term, configuration } = start;
   const holes = blocks.gaps({ floorIndex: index, lastIndex: end.index }).filter(isHole);
   const failed = (cause: unknown): never => {
@@ -60,6 +62,7 @@ export async function reopenedLog(
     floor: { index, term, configuration },
     lastIndex: lastBefore(holes, end),
     damage: holes.length === 0 ? null : damage,
+    ...(covered === null ? {} : { covered }),
   }).catch(failed);
   return new GroupLog(shard, group, {
     ...common,
@@ -68,9 +71,15 @@ export async function reopenedLog(
   });
 }
 
-/** What is missing lies within a snapshot whose last entry the log holds: it begins after that. */
-function isCovered({ blocks, floor, end }: GroupLog, snapshot: SnapshotMeta | null): boolean {
-  const [first] = blocks.gaps({ floorIndex: floor.index, lastIndex: end.index });
-  if (first === undefined || snapshot === null) return false;
-  return first.from <= snapshot.index && blocks.termAt(snapshot.index) === snapshot.term;
+/** What is missing within a snapshot whose last entry the log holds: it begins after that. null where nothing is. */
+function coveredOf(
+  { blocks, floor, end, place }: GroupLog,
+  snapshot: SnapshotMeta | null,
+): CoveredDamage | null {
+  const holes = blocks.gaps({ floorIndex: floor.index, lastIndex: end.index }).filter(isHole);
+  const [first] = holes;
+  if (first === undefined || snapshot === null) return null;
+  if (first.from > snapshot.index || blocks.termAt(snapshot.index) !== snapshot.term) return null;
+  const covered = coveredUpTo(snapshot.index, holes, end);
+  return { ...covered, report: `${place}: ${covered.report}` };
 }

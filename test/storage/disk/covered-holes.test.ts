@@ -172,3 +172,27 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
     });
   });
 });
+
+it('a hole that a snapshot covers is told too where the log is opened again while its storage stays open', async () => {
+  const { machine } = await new Place('files').written(6);
+  await machine.live(
+    async (storage) => {
+      const instance = await storage.open({ id: 'n1', isShared: true });
+      const snapshot = await instance.snapshots('a').latest();
+      const before = await instance.openLog('a', { snapshot });
+      machine.strikeLive(textOf(3));
+      await expect(indexesOf(before, 3, 3)).rejects.toThrow();
+      await instance.closeLog?.('a');
+
+      const log = await instance.openLog('a', { snapshot });
+      expect(log.recovered).toMatchObject({ damage: null, floor: { index: 6, term: 1 }, lastIndex: 10 });
+      expect(log.recovered.covered?.holes).toEqual([{ from: 3, to: 3 }]);
+      expect(log.recovered.covered?.report).toMatch(
+        /^shard \d, group a: .*entries 3 to 3\. .*entry 6 makes up for it$/,
+      );
+      expect(await indexesOf(log, 7, 10)).toEqual([7, 8, 9, 10]);
+      await instance.close();
+    },
+    { power: false },
+  );
+});
