@@ -1,5 +1,6 @@
 import { connect as connectPlain, type Socket } from 'node:net';
 import { connect, createServer, type PeerCertificate, TLSSocket } from 'node:tls';
+import { types } from 'node:util';
 import type { Clock } from '../doors/clock.ts';
 import { isPromiseLike } from '../doors/promise-like.ts';
 import type { NodeId } from '../raft/identity.ts';
@@ -164,6 +165,8 @@ function doubtOf(
 function judged(name: 'isOf' | 'isClient', judge: () => unknown): boolean | string {
   try {
     const answer = judge();
+    // So `checkServerIdentity` of Node, which takes the same arguments, says no.
+    if (answer instanceof Error || types.isNativeError(answer)) return `tls.${name} gave ${String(answer)}`;
     if (!isPromiseLike(answer)) return Boolean(answer);
     // Whatever it comes to: it would let in everybody.
     Promise.resolve(answer).catch(() => {});

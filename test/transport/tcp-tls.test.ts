@@ -94,6 +94,11 @@ describe('encrypted links', () => {
       runInNewContext('async () => false'),
       /that of n2: tls\.isOf gave a promise/,
     ],
+    [
+      'gives an error, as `checkServerIdentity` does',
+      () => new Error('no'),
+      /that of n2: tls\.isOf gave Error: no/,
+    ],
     ['gives a promise', async () => true, /that of n2: tls\.isOf gave a promise/],
   ])('are refused by an `isOf` that %s, and the process goes on', async (_, isOf, why) => {
     const n1 = await world.open('n1', { tls: { ...certificateOf('n1'), isOf: isOf as () => boolean } });
