@@ -51,15 +51,14 @@ export class GroupInstance implements StorageInstance {
   }
 
   async adoptCluster(clusterId: ClusterId): Promise<void> {
-    const { storage, registry } = this.#shared;
-    const { group, clusterId: known, incarnation } = this.#record;
+    const { group, clusterId: known } = this.#record;
     if (known === clusterId) return;
     if (known !== null) throw new Error(`group ${group} belongs to cluster ${known}, not to ${clusterId}`);
     const record = { ...this.#record, clusterId };
-    await registry.note([record]);
+    await this.#shared.registry.note([record]);
     this.#record = record;
     if (group !== DEFAULT_GROUP) return;
-    if (incarnation === null && storage.identity.clusterId === null) await storage.adoptCluster(clusterId);
+    await this.#shared.followDefaultGroup();
     this.#actions.identityChanged();
   }
 

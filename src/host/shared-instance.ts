@@ -39,6 +39,13 @@ export class SharedInstance {
     return hasMovedOn ? { ...identity, clusterId: null } : identity;
   }
 
+  /** The storage takes the first cluster of `default`, once that is noted. A process may end between the two, so each open sees to it too. */
+  async followDefaultGroup(): Promise<void> {
+    const record = this.registry.find(DEFAULT_GROUP);
+    if (record === null || record.clusterId === null || record.incarnation !== null) return;
+    if (this.storage.identity.clusterId === null) await this.storage.adoptCluster(record.clusterId);
+  }
+
   fail(failure: StorageFailed): void {
     if (this.failure !== null) return;
     this.failure = failure;

@@ -92,6 +92,7 @@ export class SharedStorage {
     });
     try {
       const instance = new SharedInstance(storage, await GroupRegistry.open(storage));
+      await instance.followDefaultGroup();
       this.#instance = instance;
       this.identityChanged(instance);
       this.clear(instance);

@@ -119,6 +119,35 @@ describe('a folder that single nodes and hosts use in turn', () => {
     );
   });
 
+  it('takes the cluster of its `default` at the next start, if the host ended in the midst of that', async () => {
+    const place = await folder();
+    const { storage } = place();
+    const asked: string[] = [];
+    const halting: typeof storage = {
+      async open(request) {
+        const instance = await storage.open(request);
+        instance.adoptCluster = async (clusterId) => {
+          asked.push(clusterId);
+          throw new Error('the process ends here');
+        };
+        return instance;
+      },
+    };
+    const first = await RaftHost.open({ ...place(), storage: halting });
+    await first.open('default', group());
+    await eventually(() => asked[0]);
+    await first.close();
+    const host = await RaftHost.open(place());
+    const hosted = await host.open('default', group());
+    await hosted.propose(7);
+    const { clusterId } = hosted.status();
+    await host.close();
+    const node = await RaftNode.open({ ...place(), ...group() });
+    onTestFinished(() => node.close());
+    expect(await node.read('total')).toBe(7);
+    expect(node.status().clusterId).toBe(clusterId);
+  });
+
   it.each([
     ['default', 1, true],
     ['default', 2, false],
