@@ -5,10 +5,10 @@ import {
   type ReadOptions,
   stalenessMistake,
 } from '../node/requests/read-options.ts';
+import type { RequestLimits } from '../node/requests/request.ts';
 import { type GiveUp, type RequestOptions, refusalOf } from '../node/requests/request.ts';
 import type { NodeId } from '../raft/identity.ts';
 import { Courier } from './courier.ts';
-import type { Limits } from './errand.ts';
 import { type ClientOptions, type ClientSettings, clientSettings } from './options.ts';
 import { OwnSession } from './own-session.ts';
 import { type Asking, Question } from './question.ts';
@@ -105,7 +105,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
       const question = new Question(this.#reading, request, limits);
       this.#underWay += 1;
       this.#courier.carry(question);
-      return question.request.promise;
+      return question.promise;
     } catch (error) {
       return Promise.reject(error);
     }
@@ -137,7 +137,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * @param neverBegan - makes the error of what nobody waits for any more.
    * @throws why the call is not begun.
    */
-  #limitsOf(options: RequestOptions, neverBegan: GiveUp): Limits {
+  #limitsOf(options: RequestOptions, neverBegan: GiveUp): RequestLimits {
     const refused = this.#refusal(options, neverBegan);
     if (refused !== null) throw refused;
     return { timeoutMs: options.timeoutMs ?? this.#settings.requestTimeoutMs, signal: options.signal };

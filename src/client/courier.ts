@@ -1,11 +1,12 @@
 import type { Clock, TimerHandle } from '../doors/clock.ts';
 import type { Random } from '../doors/random.ts';
 import { Closed, ProposalDropped, ReadFailed } from '../node/errors.ts';
+import { AwaitedRequest } from '../node/requests/awaited-request.ts';
 import { CommonTimer } from '../node/requests/common-timer.ts';
-import { type GiveUp, Request } from '../node/requests/request.ts';
+import type { GiveUp, RequestLimits } from '../node/requests/request.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { ClusterView } from './cluster-view.ts';
-import type { Carried, Carrier, Limits } from './errand.ts';
+import type { Carried, Carrier } from './errand.ts';
 import type { LinkSettings, ReplicaLink } from './replica-link.ts';
 
 /** Carries each attempt of an errand to the replica that can do it, as soon as there is one. */
@@ -17,7 +18,7 @@ export class Courier implements Carrier {
   readonly #cluster: ClusterView;
   /** Nobody can be asked at present. */
   readonly #waiting = new Set<Carried>();
-  readonly #waitingForLeader = new Set<Request<BootstrapMember>>();
+  readonly #waitingForLeader = new Set<AwaitedRequest<BootstrapMember>>();
   /** To whom what only a leader can do was sent last. */
   #leader: ReplicaLink | null = null;
   /** To whom it was sent before, until nobody waits for their answers any more. */
@@ -74,10 +75,10 @@ export class Courier implements Carrier {
   }
 
   /** @throws ReadFailed, Closed */
-  waitForLeader(limits: Limits): Promise<BootstrapMember> {
+  waitForLeader(limits: RequestLimits): Promise<BootstrapMember> {
     const { leader } = this.#cluster;
     if (leader !== null) return Promise.resolve(leader);
-    const request = new Request<BootstrapMember>(this.#clock, limits, this.#noLeader, () =>
+    const request = new AwaitedRequest<BootstrapMember>(this.#clock, limits, this.#noLeader, () =>
       this.#waitingForLeader.delete(request),
     );
     this.#waitingForLeader.add(request);

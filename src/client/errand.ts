@@ -2,11 +2,10 @@ import type { RequestOutcome } from '../node/clients/client-answer.ts';
 import { errorOf } from '../node/clients/client-failure.ts';
 import type { ClientRequest } from '../node/clients/client-request.ts';
 import { Closed, type KontikiError, NotLeader, OutcomeUnknown, Overloaded } from '../node/errors.ts';
+import { AwaitingCaller } from '../node/requests/caller.ts';
 import type { Timers } from '../node/requests/common-timer.ts';
-import { Request, type RequestOptions } from '../node/requests/request.ts';
+import { Request, type RequestLimits, type RequestOwner } from '../node/requests/request.ts';
 import type { Asker, Outcome } from './replica-link.ts';
-
-export type Limits = RequestOptions & { readonly timeoutMs: number };
 
 /** What a replica made of a request, unless it failed. */
 export type Delivered = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
@@ -35,7 +34,7 @@ export interface Carrier {
  * One call of a client, through one attempt after another, until one settles the matter or time is up. Only for what does no
  * harm twice. It has one promise and one timer, however many attempts it takes: these cost more than all else of a call.
  */
-export abstract class Errand<Value> implements Carried {
+export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
   /** Its `inLog`: an attempt was sent, and has no outcome yet. */
   readonly request: Request<Value>;
   readonly timeoutMs: number;
@@ -43,23 +42,21 @@ export abstract class Errand<Value> implements Carried {
   /** An attempt that has ended may have had an effect. */
   protected isDoubtful = false;
   readonly #carrier: Carrier;
+  readonly #caller = new AwaitingCaller<Value>();
+  readonly #onEnded: () => void;
   #failures = 0;
   #lastFailure: KontikiError | null = null;
 
-  constructor(carrier: Carrier, limits: Limits, onEnded: () => void) {
+  constructor(carrier: Carrier, limits: RequestLimits, onEnded: () => void) {
     this.#carrier = carrier;
     this.timeoutMs = limits.timeoutMs;
     this.begunAt = carrier.now();
-    this.request = new Request<Value>(
-      carrier.timers,
-      limits,
-      (isSent, why, cause) => this.givenUp(isSent, isSent ? why : `${why}; ${this.whatKeeps()}`, cause),
-      () => {
-        carrier.forget(this);
-        this.onSettled();
-        onEnded();
-      },
-    );
+    this.#onEnded = onEnded;
+    this.request = new Request<Value>(carrier.timers, limits, this);
+  }
+
+  get promise(): Promise<Value> {
+    return this.#caller.promise;
   }
 
   /** What the next attempt asks for. */
@@ -72,12 +69,26 @@ export abstract class Errand<Value> implements Carried {
     if (this.request.settled) return;
     this.request.inLog = false;
     try {
-      if (outcome.kind === 'lost') this.#onFailed(new OutcomeUnknown(outcome.why));
-      else if (outcome.kind === 'failed') this.#onFailed(errorOf(outcome.failure));
+      if (outcome.kind === 'lost') this.#onAttemptFailed(new OutcomeUnknown(outcome.why));
+      else if (outcome.kind === 'failed') this.#onAttemptFailed(errorOf(outcome.failure));
       else this.onDelivered(outcome);
     } catch (error) {
       this.request.fail(error);
     }
+  }
+
+  giveUp(isSent: boolean, why: string, cause: unknown): KontikiError {
+    return this.givenUp(isSent, isSent ? why : `${why}; ${this.whatKeeps()}`, cause);
+  }
+
+  onSucceeded(value: Value): void {
+    this.#leave();
+    this.#caller.resolve(value);
+  }
+
+  onFailed(error: unknown): void {
+    this.#leave();
+    this.#caller.reject(error);
   }
 
   /** What it throws, the call rejects with. */
@@ -96,7 +107,13 @@ export abstract class Errand<Value> implements Carried {
       : `${whyNoLeader}; the last attempt ended so: ${this.#lastFailure.message}`;
   }
 
-  #onFailed(error: KontikiError): void {
+  #leave(): void {
+    this.#carrier.forget(this);
+    this.onSettled();
+    this.#onEnded();
+  }
+
+  #onAttemptFailed(error: KontikiError): void {
     this.isDoubtful ||= !error.outcomeKnown;
     this.#lastFailure = error;
     this.#failures += 1;

@@ -1,9 +1,10 @@
 import type { ClientRequest } from '../node/clients/client-request.ts';
 import { Closed } from '../node/errors.ts';
 import { RenewedSet } from '../node/renewed-set.ts';
+import type { RequestLimits } from '../node/requests/request.ts';
 import type { CommandCodec } from '../node/state-machine.ts';
 import type { Courier } from './courier.ts';
-import type { Delivered, Limits } from './errand.ts';
+import type { Delivered } from './errand.ts';
 import { type Placing, Proposal } from './proposal.ts';
 import { Question } from './question.ts';
 import { SessionWindow } from './session-window.ts';
@@ -55,10 +56,10 @@ export class OwnSession<Result> {
   }
 
   /** Rejects as `Client.propose` does. */
-  propose(command: Uint8Array, limits: Limits): Promise<Result> {
+  propose(command: Uint8Array, limits: RequestLimits): Promise<Result> {
     const proposal = new Proposal(this.#placing, command, limits);
     this.#place(proposal);
-    return proposal.request.promise;
+    return proposal.promise;
   }
 
   /** Lets the cluster forget the session; if it does not hear of this, the session expires. */
@@ -116,6 +117,6 @@ export class OwnSession<Result> {
     const asking = { carrier: this.#courier, answerOf: (outcome: Delivered) => outcome, onEnded: () => {} };
     const question = new Question(asking, what, { timeoutMs });
     this.#courier.carry(question);
-    return question.request.promise.catch(() => null);
+    return question.promise.catch(() => null);
   }
 }

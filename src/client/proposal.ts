@@ -1,8 +1,9 @@
 import type { ClientRequest } from '../node/clients/client-request.ts';
 import { type KontikiError, OutcomeUnknown, ProposalDropped, SessionExpired } from '../node/errors.ts';
+import type { RequestLimits } from '../node/requests/request.ts';
 import { decodeRefusal } from '../node/sessions/kept-refusal.ts';
 import { refusalError } from '../node/sessions/refusal-error.ts';
-import { type Carrier, type Delivered, Errand, type Limits } from './errand.ts';
+import { type Carrier, type Delivered, Errand } from './errand.ts';
 import type { SessionWindow } from './session-window.ts';
 
 /** Whoever gives commands their places in a session. */
@@ -29,7 +30,7 @@ export class Proposal<Result> extends Errand<Result> {
   #session: SessionWindow | null = null;
   #sequence = 0;
 
-  constructor(placing: Placing<Result>, command: Uint8Array, limits: Limits) {
+  constructor(placing: Placing<Result>, command: Uint8Array, limits: RequestLimits) {
     super(placing.carrier, limits, placing.onEnded);
     this.#placing = placing;
     this.#command = command;

@@ -1,6 +1,7 @@
 import type { ClientRequest } from '../node/clients/client-request.ts';
 import { type KontikiError, OutcomeUnknown, ReadFailed } from '../node/errors.ts';
-import { type Carrier, type Delivered, Errand, type Limits } from './errand.ts';
+import type { RequestLimits } from '../node/requests/request.ts';
+import { type Carrier, type Delivered, Errand } from './errand.ts';
 
 export interface Asking<Answer> {
   readonly carrier: Carrier;
@@ -13,7 +14,7 @@ export class Question<Answer> extends Errand<Answer> {
   readonly #asking: Asking<Answer>;
   readonly #what: ClientRequest;
 
-  constructor(asking: Asking<Answer>, what: ClientRequest, limits: Limits) {
+  constructor(asking: Asking<Answer>, what: ClientRequest, limits: RequestLimits) {
     super(asking.carrier, limits, asking.onEnded);
     this.#asking = asking;
     this.#what = what;

@@ -102,7 +102,7 @@ export function assemble<Command, Result, Query, Answer>(
     memory: options.codec === undefined ? logMemory() : Buffer.alloc,
     notKept: (index, error) => face.emit('result-not-kept', { index, error }),
     encode: (command) => proposer.encode(command),
-    propose: (payload, request) => proposer.proposeSession(payload, request),
+    propose: (payload, request, caller) => proposer.proposeSession(payload, request, caller),
     persistsForMs: ({ forward = options.forwardProposals, timeoutMs = limits.timeoutMs }) =>
       forward === true ? timeoutMs : null,
     proposeStamp: (payload) => proposer.proposeStamp(payload),

@@ -350,7 +350,7 @@ export class RaftNode<Command, Result, Query, Answer>
       read: (query, options) => this.read(query, options),
       encode: (command) => proposer.encode(command),
       fitting: (payload) => proposer.fitting(payload),
-      attempt: (record, options) => sessions.attempt(record, options),
+      attempt: (record, options, caller) => sessions.attempt(record, options, caller),
       checked: (record, outcome) => sessions.checked(record, outcome),
     });
     const clients = new ClientService(served);

@@ -1,3 +1,4 @@
+import { tracingChannel } from 'node:diagnostics_channel';
 import { connect } from 'kontiki/client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CommandRefused } from '../../src/index.ts';
@@ -61,6 +62,22 @@ describe('a client', () => {
       client.read('total', { consistency }),
     );
     expect(await Promise.all(reads)).toEqual([11, 11, 11]);
+  });
+
+  it('is answered as well while proposals are traced, and its commands are among them', async () => {
+    const { leader } = await nodes.found(['a'], served);
+    const client = connectTo(['a']);
+    await client.propose(1);
+    const traced: unknown[] = [];
+    const { asyncEnd } = tracingChannel('kontiki:propose');
+    const note = (message: unknown) => traced.push(message);
+    asyncEnd.subscribe(note);
+    try {
+      expect(await client.propose(2)).toBe(3);
+    } finally {
+      asyncEnd.unsubscribe(note);
+    }
+    expect(traced).toMatchObject([{ id: 'a', entry: { index: leader.status().appliedIndex } }]);
   });
 
   it('that knows one member finds the others, and follows the leader', async () => {

@@ -6,7 +6,7 @@ import { HeaderWriter } from '../../transport/header-writer.ts';
 import { readMembers, writeMembers } from '../../transport/wire-membership.ts';
 import type { SessionId } from '../sessions/session-record.ts';
 import type { SessionRefusal } from '../sessions/session-table.ts';
-import { type Failure, readFailure, writeFailure } from './client-failure.ts';
+import { type Failure, failureOf, readFailure, writeFailure } from './client-failure.ts';
 
 /** What a replica tells a client, as one message: a msgpack array of fixed positions, and behind it a result if there is one. */
 export type ClientAnswer =
@@ -35,6 +35,10 @@ export type RequestOutcome =
   /** What the state machine answered to a query. */
   | { readonly kind: 'answered'; readonly payload: Uint8Array }
   | { readonly kind: 'failed'; readonly failure: Failure };
+
+export function failed(error: unknown): RequestOutcome {
+  return { kind: 'failed', failure: failureOf(error) };
+}
 
 export function encodeClientAnswer(answer: ClientAnswer): Uint8Array {
   if (answer.kind !== 'news') return encodeOutcome(answer.id, answer);

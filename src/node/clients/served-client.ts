@@ -1,14 +1,16 @@
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
 import { defaultFrameBytesMax } from '../../transport/frame.ts';
-import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../errors.ts';
-import { onAborted } from '../requests/abort-signal.ts';
+import { OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../errors.ts';
+import { SignalWatchers } from '../requests/abort-signal.ts';
+import { AwaitingCaller } from '../requests/caller.ts';
 import type { RequestOptions } from '../requests/request.ts';
 import type { SessionId } from '../sessions/session-record.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
-import { encodeOutcome, type RequestOutcome } from './client-answer.ts';
-import { failureOf, travels } from './client-failure.ts';
-import { type ClientRequest, decodeClientRequest, type RequestHead } from './client-request.ts';
+import { encodeOutcome, failed, type RequestOutcome } from './client-answer.ts';
+import { travels } from './client-failure.ts';
+import { type ClientRequest, decodeClientRequest } from './client-request.ts';
+import { ServedCommand, type TakenRequest } from './served-command.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** Requests of one client under way. */
@@ -28,7 +30,6 @@ export interface ServedClientParts {
 
 type RequestOf<Kind extends ClientRequest['kind']> = Extract<ClientRequest, { readonly kind: Kind }>;
 
-/** Tells the client what became of its request; once. */
 type Finish = (outcome: RequestOutcome) => void;
 
 /** One client. Whatever it does costs no more than the bounds above. */
@@ -43,8 +44,10 @@ export class ServedClient implements ChannelOwner {
   constructor(parts: ServedClientParts) {
     this.#parts = parts;
     // The first to hear of it; and while one waits, the signal's listener need not come and go with the requests.
-    onAborted(this.#signal, () => {
-      this.#isGone = true;
+    SignalWatchers.of(this.#signal).add({
+      onAborted: () => {
+        this.#isGone = true;
+      },
     });
   }
 
@@ -52,18 +55,22 @@ export class ServedClient implements ChannelOwner {
     const { head, request } = decodeClientRequest(message);
     const refused = this.#overload(message.length);
     if (refused !== null) {
-      this.#tell(head, request, failed(refused));
+      this.#tell(head.id, request.kind, failed(refused));
       return;
     }
-    const { load } = this.#parts;
     this.#underWay += 1;
-    load.requestBytes += message.length;
-    const finish = (outcome: RequestOutcome): void => {
-      this.#underWay -= 1;
-      load.requestBytes -= message.length;
-      if (!this.#isGone) this.#tell(head, request, outcome);
-    };
-    this.#carryOut(request, { timeoutMs: head.timeoutMs, signal: this.#signal }, finish);
+    this.#parts.load.requestBytes += message.length;
+    const options = { timeoutMs: head.timeoutMs, signal: this.#signal };
+    const taken = { id: head.id, kind: request.kind, bytes: message.length };
+    if (request.kind === 'command') this.#propose(request, options, taken);
+    else this.#carryOut(request, options, (outcome) => this.finish(taken, outcome));
+  }
+
+  /** Tells the client what became of a request; once. */
+  finish({ id, kind, bytes }: TakenRequest, outcome: RequestOutcome): void {
+    this.#underWay -= 1;
+    this.#parts.load.requestBytes -= bytes;
+    if (!this.#isGone) this.#tell(id, kind, outcome);
   }
 
   closed(reason: string): void {
@@ -80,10 +87,13 @@ export class ServedClient implements ChannelOwner {
     return new Overloaded('queued-bytes', `requests of clients with ${requestBytes} bytes are under way`);
   }
 
-  /** Reads and commands wait for one promise each, the node's own: every further one is much, among so many. */
-  #carryOut(request: ClientRequest, options: RequestOptions, finish: Finish): void {
-    if (request.kind === 'command') this.#propose(request, options, finish);
-    else if (request.kind === 'read') this.#read(request, options, finish);
+  /** A read waits for one promise, the node's own: every further one is much, among so many. */
+  #carryOut(
+    request: Exclude<ClientRequest, RequestOf<'command'>>,
+    options: RequestOptions,
+    finish: Finish,
+  ): void {
+    if (request.kind === 'read') this.#read(request, options, finish);
     else if (request.kind === 'open-session') this.#openSession(options).catch(failed).then(finish);
     else this.#closeSession(request.session, options).catch(failed).then(finish);
   }
@@ -94,7 +104,9 @@ export class ServedClient implements ChannelOwner {
   }
 
   async #closeSession(id: SessionId, options: RequestOptions): Promise<RequestOutcome> {
-    await this.#parts.node.propose({ kind: 'close', id }, options);
+    const caller = new AwaitingCaller<SessionOutcome>();
+    this.#parts.node.propose({ kind: 'close', id }, options, caller);
+    await caller.promise;
     return { kind: 'session-closed' };
   }
 
@@ -122,32 +134,21 @@ export class ServedClient implements ChannelOwner {
     }
   }
 
-  /**
-   * A client takes ProposalDropped for a verdict on the command itself, and sends it again after any other error that leaves it
-   * free to: so that is what it is told when the command is none for this node, and not when it got lost on its way.
-   */
-  #propose(request: RequestOf<'command'>, options: RequestOptions, finish: Finish): void {
+  #propose(request: RequestOf<'command'>, options: RequestOptions, taken: TakenRequest): void {
     const { session: id, sequence, lowestUnanswered } = request;
     const { node } = this.#parts;
     let command: Uint8Array;
     try {
       command = node.admit(request.command);
     } catch (error) {
-      finish(failed(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`)));
+      this.finish(taken, failed(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`)));
       return;
     }
     const record = { kind: 'command', id, sequence, lowestUnanswered, command } as const;
-    node.propose(record, options).then(
-      (outcome) => {
-        const checked = node.checked(record, outcome);
-        if (checked instanceof Promise) checked.then(outcomeOf, failed).then(finish);
-        else finish(outcomeOf(checked));
-      },
-      (error) => finish(failed(error instanceof ProposalDropped ? new NotLeader(null) : error)),
-    );
+    node.propose(record, options, new ServedCommand({ client: this, node, record, taken }));
   }
 
-  #tell({ id }: RequestHead, { kind }: ClientRequest, outcome: RequestOutcome): void {
+  #tell(id: number, kind: ClientRequest['kind'], outcome: RequestOutcome): void {
     const { channel } = this.#parts;
     const message = encodeOutcome(id, outcome);
     const waiting = channel.queuedBytes;
@@ -164,32 +165,5 @@ export class ServedClient implements ChannelOwner {
 
 const unanswered = (error: unknown): RequestOutcome =>
   failed(travels(error) ? error : new ReadFailed(`the state machine did not answer: ${messageOf(error)}`));
-
-function outcomeOf(outcome: SessionOutcome): RequestOutcome {
-  switch (outcome.kind) {
-    case 'executed': {
-      const { result, answer, isLoose = false } = outcome;
-      if (result === null || isLoose) return resultDropped;
-      return { kind: 'applied', isRefusal: answer.kind === 'refusal', payload: result };
-    }
-    case 'repeated':
-      if (outcome.isLoose === true) return resultDropped;
-      return { kind: 'applied', isRefusal: outcome.isRefusal, payload: outcome.result };
-    case 'refused':
-      return { kind: 'refused', reason: outcome.reason, why: outcome.why };
-    default:
-      return failed(new Error(`a command of a session was answered with ${outcome.kind}`));
-  }
-}
-
-const resultDropped: RequestOutcome = {
-  kind: 'refused',
-  reason: 'result-dropped',
-  why: 'its result cannot be kept or sent',
-};
-
-function failed(error: unknown): RequestOutcome {
-  return { kind: 'failed', failure: failureOf(error) };
-}
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

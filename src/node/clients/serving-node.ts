@@ -1,5 +1,6 @@
 import { foreignMsgpackCodec, userCodec } from '../command-codec.ts';
 import type { RaftNodeOptions } from '../options.ts';
+import type { Caller } from '../requests/caller.ts';
 import type { ReadOptions } from '../requests/read-options.ts';
 import type { ProposeOptions, RequestOptions } from '../requests/request.ts';
 import type { SessionOptions } from '../sessions/node-sessions.ts';
@@ -14,8 +15,8 @@ export interface ServingNode {
   openSession(options: ProposeOptions): Promise<SessionToken>;
   /** What a client sent, as the command that this node would log. @throws when the codec does not read or take it. */
   admit(command: Uint8Array): Uint8Array;
-  /** One attempt at an entry of a session. Rejects as `RaftNode.propose` does. */
-  propose(record: Unstamped, options: RequestOptions): Promise<SessionOutcome>;
+  /** One attempt at an entry of a session. Fails as `RaftNode.propose` does. */
+  propose(record: Unstamped, options: RequestOptions, caller: Caller<SessionOutcome>): void;
   /** What came of an attempt, unless that is the answer to another command. */
   checked(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome>;
   /** Rejects as `RaftNode.read` does. @throws when the codec does not read the query. */
@@ -32,7 +33,7 @@ export interface ServingParts<Command, Query, Answer> extends Pick<ServingNode, 
   encode(command: Command): Uint8Array;
   /** An encoded command as it is. @throws ProposalDropped */
   fitting(payload: Uint8Array): Uint8Array;
-  attempt(record: Unstamped, options: ProposeOptions): Promise<SessionOutcome>;
+  attempt(record: Unstamped, options: ProposeOptions, caller: Caller<SessionOutcome>): void;
 }
 
 export function servingNode<Command, Result, Query, Answer>(
@@ -52,7 +53,8 @@ export function servingNode<Command, Result, Query, Answer>(
       codec === undefined && isPackedBytes(command)
         ? parts.fitting(command)
         : parts.encode(commands.decode(command)),
-    propose: (record, { timeoutMs, signal }) => parts.attempt(record, { timeoutMs, signal, forward: true }),
+    propose: (record, { timeoutMs, signal }, caller) =>
+      parts.attempt(record, { timeoutMs, signal, forward: true }, caller),
     checked: parts.checked,
     read: (query, options) => parts.read(queries.decode(query), options),
     encodeAnswer: (answer) => answers.encode(answer as Answer),

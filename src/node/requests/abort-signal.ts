@@ -1,44 +1,42 @@
 import { shown } from '../../raft/option-mistakes.ts';
 import { type Place, Row } from '../row.ts';
 
-/** Who waits for one signal. */
-class Waiting {
+export interface SignalWatcher {
+  onAborted(reason: unknown): void;
+}
+
+/** Who waits for one signal. However many requests share it, they are one listener: of more than ten Node says that they leak. */
+export class SignalWatchers {
+  static readonly #all = new WeakMap<AbortSignal, SignalWatchers>();
   readonly #signal: AbortSignal;
-  readonly #callbacks = new Row<() => void>();
+  readonly #row = new Row<SignalWatcher>();
   readonly #onAbort = (): void => {
-    for (let place = this.#callbacks.first; place !== null; place = this.#callbacks.first) {
+    for (let place = this.#row.first; place !== null; place = this.#row.first) {
       this.delete(place);
-      place.value();
+      place.value.onAborted(this.#signal.reason);
     }
   };
 
-  constructor(signal: AbortSignal) {
+  private constructor(signal: AbortSignal) {
     this.#signal = signal;
   }
 
-  add(callback: () => void): Place<() => void> {
-    if (this.#callbacks.first === null) this.#signal.addEventListener('abort', this.#onAbort);
-    return this.#callbacks.join(callback);
+  static of(signal: AbortSignal): SignalWatchers {
+    const known = SignalWatchers.#all.get(signal);
+    const watchers = known ?? new SignalWatchers(signal);
+    if (known === undefined) SignalWatchers.#all.set(signal, watchers);
+    return watchers;
   }
 
-  delete(place: Place<() => void>): void {
-    this.#callbacks.leave(place);
-    if (this.#callbacks.first === null) this.#signal.removeEventListener('abort', this.#onAbort);
+  add(watcher: SignalWatcher): Place<SignalWatcher> {
+    if (this.#row.first === null) this.#signal.addEventListener('abort', this.#onAbort);
+    return this.#row.join(watcher);
   }
-}
 
-const waitingFor = new WeakMap<AbortSignal, Waiting>();
-
-/**
- * Calls back when the signal is aborted, until the returned function is called. However many requests share a signal,
- * they are one listener on it: of more than ten Node says that they leak.
- */
-export function onAborted(signal: AbortSignal, callback: () => void): () => void {
-  const known = waitingFor.get(signal);
-  const waiting = known ?? new Waiting(signal);
-  if (known === undefined) waitingFor.set(signal, waiting);
-  const place = waiting.add(callback);
-  return () => waiting.delete(place);
+  delete(place: Place<SignalWatcher>): void {
+    this.#row.leave(place);
+    if (this.#row.first === null) this.#signal.removeEventListener('abort', this.#onAbort);
+  }
 }
 
 /** Said before anything is begun: a timer would be left behind, and end the process when it fires. */

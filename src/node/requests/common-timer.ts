@@ -1,8 +1,24 @@
 import type { Clock, TimerHandle } from '../../doors/clock.ts';
 import { type Place, Row } from '../row.ts';
 
+/** Whoever waits for a timer. */
+export interface Timed {
+  onDue(): void;
+}
+
 /** What a request asks of a clock. */
-export type Timers = Pick<Clock, 'setTimer' | 'clearTimer'>;
+export interface Timers {
+  setTimer(delayMs: number, timed: Timed): TimerHandle;
+  clearTimer(handle: TimerHandle): void;
+}
+
+/** One of the clock for each. */
+export function ownTimers(clock: Pick<Clock, 'setTimer' | 'clearTimer'>): Timers {
+  return {
+    setTimer: (delayMs, timed) => clock.setTimer(delayMs, () => timed.onDue()),
+    clearTimer: (handle) => clock.clearTimer(handle),
+  };
+}
 
 /**
  * Timers for requests. Nearly all have the same time, and end long before it is over: they wait in one row behind one timer of
@@ -10,6 +26,7 @@ export type Timers = Pick<Clock, 'setTimer' | 'clearTimer'>;
  */
 export class CommonTimer implements Timers {
   readonly #clock: Clock;
+  readonly #others: Timers;
   readonly #commonMs: number;
   /** In the order in which they are due: all wait for as long. */
   readonly #row = new Row<Waiting>();
@@ -19,19 +36,20 @@ export class CommonTimer implements Timers {
 
   constructor(clock: Clock, commonMs: number) {
     this.#clock = clock;
+    this.#others = ownTimers(clock);
     this.#commonMs = commonMs;
   }
 
-  setTimer(delayMs: number, callback: () => void): TimerHandle {
-    if (delayMs !== this.#commonMs) return this.#clock.setTimer(delayMs, callback);
-    const waiting = new Waiting(this.#row, this.#clock.now() + delayMs, callback);
+  setTimer(delayMs: number, timed: Timed): TimerHandle {
+    if (delayMs !== this.#commonMs) return this.#others.setTimer(delayMs, timed);
+    const waiting = new Waiting(this.#row, this.#clock.now() + delayMs, timed);
     if (this.#timer === null) this.#arm(delayMs);
     return waiting;
   }
 
   clearTimer(handle: TimerHandle): void {
     if (!(handle instanceof Waiting)) {
-      this.#clock.clearTimer(handle);
+      this.#others.clearTimer(handle);
       return;
     }
     this.#row.leave(handle.place);
@@ -57,9 +75,9 @@ export class CommonTimer implements Timers {
         return;
       }
       this.#row.leave(place);
-      waiting.callback();
+      waiting.timed.onDue();
     }
-    // Only now: what a callback began finds its place in the row.
+    // Only now: what one of them began finds its place in the row.
     this.#timer = null;
   }
 
@@ -73,12 +91,12 @@ export class CommonTimer implements Timers {
 class Waiting implements TimerHandle {
   readonly timer = null;
   readonly dueAt: number;
-  readonly callback: () => void;
+  readonly timed: Timed;
   readonly place: Place<Waiting>;
 
-  constructor(row: Row<Waiting>, dueAt: number, callback: () => void) {
+  constructor(row: Row<Waiting>, dueAt: number, timed: Timed) {
     this.dueAt = dueAt;
-    this.callback = callback;
+    this.timed = timed;
     this.place = row.join(this);
   }
 }

@@ -2,7 +2,8 @@ import type { EventEmitter } from 'node:events';
 import type { Clock } from '../../doors/clock.ts';
 import { Closed, type LeaderAddress, ReadFailed } from '../errors.ts';
 import type { RaftNodeEvents } from '../observing/events.ts';
-import { type GiveUp, Request, type RequestOptions, refusalOf } from './request.ts';
+import { AwaitedRequest } from './awaited-request.ts';
+import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 
 /** What is asked of the node that waits. */
 export interface LeaderSource {
@@ -20,7 +21,7 @@ export class LeaderWait {
   readonly #node: EventEmitter<RaftNodeEvents>;
   readonly #source: LeaderSource;
   readonly #clock: Clock;
-  readonly #waiting = new Set<Request<LeaderAddress>>();
+  readonly #waiting = new Set<AwaitedRequest<LeaderAddress>>();
 
   constructor(node: EventEmitter<RaftNodeEvents>, source: LeaderSource, clock: Clock) {
     this.#node = node;
@@ -37,14 +38,14 @@ export class LeaderWait {
     if (refused !== null) return Promise.reject(refused);
     const leader = this.#source.leader();
     if (leader !== null) return Promise.resolve(leader);
-    const request = new Request<LeaderAddress>(this.#clock, options, this.#giveUp, () =>
+    const request = new AwaitedRequest<LeaderAddress>(this.#clock, options, this.#giveUp, () =>
       this.#remove(request),
     );
     this.#add(request);
     return request.promise;
   }
 
-  #add(request: Request<LeaderAddress>): void {
+  #add(request: AwaitedRequest<LeaderAddress>): void {
     this.#waiting.add(request);
     if (this.#waiting.size > 1) return;
     // The leader's address comes with the configuration, which may follow it.
@@ -52,7 +53,7 @@ export class LeaderWait {
     this.#node.on('stopped', this.#onStopped);
   }
 
-  #remove(request: Request<LeaderAddress>): void {
+  #remove(request: AwaitedRequest<LeaderAddress>): void {
     this.#waiting.delete(request);
     if (this.#waiting.size > 0) return;
     this.#node.off('leader-changed', this.#look).off('configuration-changed', this.#look);

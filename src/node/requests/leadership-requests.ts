@@ -3,13 +3,14 @@ import type { RaftEvent } from '../../raft/event.ts';
 import type { NodeId, RequestId } from '../../raft/identity.ts';
 import { Closed, type LeaderAddress, NotLeader, StepDownRefused, TransferFailed } from '../errors.ts';
 import { leaderOf } from '../observing/status.ts';
+import { AwaitedRequest } from './awaited-request.ts';
 import type { WithCore } from './membership-requests.ts';
-import { type GiveUp, Request, type RequestOptions, refusalOf } from './request.ts';
+import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 
 interface Asked {
   readonly leadershipTransferId: RequestId;
   readonly to: NodeId;
-  readonly request: Request<LeaderAddress>;
+  readonly request: AwaitedRequest<LeaderAddress>;
   /** It leads no more, and waits to hear who does. */
   steppedDown: boolean;
   /** Called as soon as this replica has stepped down, or keeps leading. */
@@ -109,7 +110,7 @@ export class LeadershipRequests {
       to,
       steppedDown: false,
       onEnded,
-      request: new Request<LeaderAddress>(this.#clock, options, giveUp, () => {
+      request: new AwaitedRequest<LeaderAddress>(this.#clock, options, giveUp, () => {
         this.#asked = this.#asked.filter((one) => one !== asked);
       }),
     };

@@ -8,7 +8,8 @@ import type { Raft } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { Closed, MembershipAborted, MembershipRefused, OutcomeUnknown, ProposalDropped } from '../errors.ts';
 import { leaderOf } from '../observing/status.ts';
-import { type GiveUp, Request, type RequestOptions, refusalOf } from './request.ts';
+import { AwaitedRequest } from './awaited-request.ts';
+import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 import { type RequestedChange, resolveChange } from './requested-change.ts';
 
 export interface MembershipOptions extends RequestOptions {
@@ -24,7 +25,7 @@ export type WithCore = <T>(act: (now: number, core: Raft) => T) => T | null;
 interface Asked {
   readonly change: RequestedChange;
   readonly options: MembershipOptions;
-  readonly request: Request<Configuration>;
+  readonly request: AwaitedRequest<Configuration>;
   /** Of the configuration that it is to change; null: of any. */
   expected: ConfigurationId | null;
   /** What it waits for; null once the core has it. */
@@ -50,7 +51,7 @@ export class MembershipRequests {
   /** In the order of the calls. */
   #waiting: Asked[] = [];
   readonly #running = new Map<string, Asked>();
-  readonly #aborting = new Map<string, Request<Configuration>[]>();
+  readonly #aborting = new Map<string, AwaitedRequest<Configuration>[]>();
   #stopped: { readonly cause: Error | null } | null = null;
 
   constructor(clock: Clock, withCore: WithCore) {
@@ -67,7 +68,7 @@ export class MembershipRequests {
       expected: options.expected ?? null,
       waitsFor: null,
       resolved: null,
-      request: new Request<Configuration>(
+      request: new AwaitedRequest<Configuration>(
         this.#clock,
         { timeoutMs: options.timeoutMs ?? TIMEOUT_MS, signal: options.signal },
         (inLog, why, cause) =>
@@ -89,7 +90,7 @@ export class MembershipRequests {
     for (const { request } of withdrawn) {
       request.fail(new MembershipAborted('aborted by the operator before anything was proposed'));
     }
-    const request = new Request<Configuration>(
+    const request = new AwaitedRequest<Configuration>(
       this.#clock,
       { timeoutMs: options.timeoutMs ?? TIMEOUT_MS, signal: options.signal },
       giveUpAbort,
@@ -231,7 +232,7 @@ export class MembershipRequests {
     return true;
   }
 
-  #abortingOf(changeId: RequestId): Request<Configuration>[] {
+  #abortingOf(changeId: RequestId): AwaitedRequest<Configuration>[] {
     return this.#aborting.get(keyOf(changeId)) ?? [];
   }
 

@@ -1,7 +1,7 @@
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { batchLength, ProposalWaiter, type QueuedProposal } from './queued-proposal.ts';
+import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
 /** Proposals that wait to be handed to another replica, which leads; in the order of their calls. */
 export class OutgoingProposals {
@@ -66,7 +66,7 @@ export class OutgoingProposals {
       const { message, request } = proposal;
       const index = from + position;
       if (message !== null) this.#instruments.tracedAppend(message, { index, term });
-      if (!request.settled) this.#pending.registerLate(index, term, new ProposalWaiter(proposal));
+      if (!request.settled) this.#pending.registerLate(index, term, request);
     }
   }
 

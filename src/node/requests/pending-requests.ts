@@ -6,8 +6,8 @@ import { RecentOutcomes } from './recent-outcomes.ts';
 /** Somebody in this process who waits for an entry to be applied here. */
 export interface Waiter {
   /** The entry was applied. `result` is what the state machine returned. */
-  applied(result: unknown): void;
-  failed(error: Error): void;
+  succeed(result: unknown): void;
+  fail(error: Error): void;
 }
 
 interface Registered {
@@ -57,16 +57,16 @@ export class PendingRequests {
   registerLate(index: Index, term: Term, waiter: Waiter): void {
     const last = { index: this.#lastAppliedIndex, term: this.#lastAppliedTerm };
     if (index > last.index) {
-      if (term < last.term) waiter.failed(droppedFor(last));
+      if (term < last.term) waiter.fail(droppedFor(last));
       else this.register(index, term, waiter);
       return;
     }
     const outcome = this.#recent?.of(index);
     if (outcome === undefined)
-      waiter.failed(inDoubt(`what entry ${index} returned here is not known any more`));
-    else if (outcome.term !== term) waiter.failed(droppedFor({ index, term: outcome.term }));
-    else if (outcome.refusal !== null) waiter.failed(outcome.refusal);
-    else waiter.applied(outcome.result);
+      waiter.fail(inDoubt(`what entry ${index} returned here is not known any more`));
+    else if (outcome.term !== term) waiter.fail(droppedFor({ index, term: outcome.term }));
+    else if (outcome.refusal !== null) waiter.fail(outcome.refusal);
+    else waiter.succeed(outcome.result);
   }
 
   /**
@@ -93,8 +93,8 @@ export class PendingRequests {
       return;
     }
     this.#byIndex.delete(entry.index);
-    if (refusal === null) registered.waiter.applied(result);
-    else registered.waiter.failed(refusal);
+    if (refusal === null) registered.waiter.succeed(result);
+    else registered.waiter.fail(refusal);
   }
 
   /**
@@ -117,7 +117,7 @@ export class PendingRequests {
   }
 
   #leaveInDoubt(concerns: (registered: Registered) => boolean, why: string, cause?: unknown): void {
-    for (const { waiter } of this.#remove(concerns)) waiter.failed(inDoubt(why, cause));
+    for (const { waiter } of this.#remove(concerns)) waiter.fail(inDoubt(why, cause));
   }
 
   #remove(concerns: (registered: Registered) => boolean): Registered[] {
@@ -137,7 +137,7 @@ export class PendingRequests {
     entry: { readonly index: Index; readonly term: Term },
     excluded: (registered: Registered) => boolean,
   ): void {
-    for (const { waiter } of this.#remove(excluded)) waiter.failed(droppedFor(entry));
+    for (const { waiter } of this.#remove(excluded)) waiter.fail(droppedFor(entry));
   }
 }
 

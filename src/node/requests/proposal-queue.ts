@@ -5,10 +5,12 @@ import { NotLeader, OutcomeUnknown, Overloaded } from '../errors.ts';
 import { channels, type ProposeMessage } from '../observing/channels.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
+import { AwaitingCaller, type Caller, tell } from './caller.ts';
 import { CommonTimer } from './common-timer.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { batchLength, ProposalWaiter, type QueuedProposal } from './queued-proposal.ts';
+import { CountedProposal, ownProposal, type ProposalTally } from './proposal-tally.ts';
+import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 import {
   type GiveUp,
   giveUpProposal,
@@ -31,6 +33,7 @@ export interface ProposalLimits {
 }
 
 type Refused = Extract<ProposeResult, { readonly accepted: false }>;
+type Proposed = Pick<QueuedProposal, 'kind' | 'payload' | 'message'>;
 
 /** Proposals of one turn of the event loop, handed to the core as one batch at its end. */
 export class ProposalQueue<Result> {
@@ -40,10 +43,9 @@ export class ProposalQueue<Result> {
   readonly #limits: ProposalLimits;
   readonly #pending: PendingRequests;
   readonly #instruments: Instruments;
-  readonly #whyWaits: () => string | null;
+  readonly #tally: ProposalTally;
   #proposals: QueuedProposal[] = [];
   #queuedBytes = 0;
-  #unsettled = 0;
 
   /** @param whyWaits - what keeps proposals from being committed at present, for the error of one that gives up; null: not known. */
   constructor(
@@ -57,7 +59,11 @@ export class ProposalQueue<Result> {
     this.#limits = limits;
     this.#pending = pending;
     this.#instruments = instruments;
-    this.#whyWaits = whyWaits;
+    const giveUp: GiveUp = (inLog, why, cause) => {
+      const reason = whyWaits();
+      return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, cause);
+    };
+    this.#tally = { unsettled: 0, instruments, giveUp };
     this.outgoing = new OutgoingProposals(limits.batchBytesMax, pending, instruments, (proposals) =>
       this.#takeBack(proposals),
     );
@@ -65,51 +71,54 @@ export class ProposalQueue<Result> {
 
   /** Requests of this process that wait for their outcome. */
   get unsettled(): number {
-    return this.#unsettled;
+    return this.#tally.unsettled;
   }
 
   propose(payload: Uint8Array, options: ProposeOptions): Promise<Result> {
-    return this.#traced('command', payload, options) as Promise<Result>;
+    const result = channels.propose.hasSubscribers
+      ? this.#traced('command', payload, options)
+      : this.#awaited({ kind: 'command', payload, message: null }, options);
+    return result as Promise<Result>;
   }
 
-  /** Of the sessions of clients; resolves with what became of it. */
-  proposeSession(payload: Uint8Array, options: ProposeOptions): Promise<SessionOutcome> {
-    return this.#traced('session', payload, options) as Promise<SessionOutcome>;
+  /** Of the sessions of clients. The caller hears what became of it; of a refusal before this returns. */
+  proposeSession(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
+    if (channels.propose.hasSubscribers) tell(caller, this.#traced('session', payload, options));
+    else this.#propose({ kind: 'session', payload, message: null }, options, caller);
   }
 
   /** This replica's own, which nobody waits for: it is no request, and neither counted nor traced as one. */
   proposeStamp(payload: Uint8Array): void {
     if (this.#refusal({}) !== null || this.#refuseBytes(payload.length) !== null) return;
-    this.#unsettled += 1;
-    const request = new Request<unknown>(this.#timers, this.#limits, giveUpProposal, () => {
-      this.#unsettled -= 1;
-    });
-    request.promise.catch(() => {});
+    const request = new Request(this.#timers, this.#limits, ownProposal(this.#tally));
     this.#enqueue({ kind: 'session', payload, waits: false, forwards: false, message: null, request });
   }
 
   #traced(kind: QueuedProposal['kind'], payload: Uint8Array, options: ProposeOptions): Promise<unknown> {
-    if (!channels.propose.hasSubscribers) return this.#propose({ kind, payload, message: null }, options);
     const { id, group } = this.#instruments.node;
     const message: ProposeMessage = { id, group, payloadBytes: payload.length, entry: null };
-    return channels.propose.tracePromise(() => this.#propose({ kind, payload, message }, options), message);
+    return channels.propose.tracePromise(() => this.#awaited({ kind, payload, message }, options), message);
   }
 
-  #propose(
-    { kind, payload, message }: Pick<QueuedProposal, 'kind' | 'payload' | 'message'>,
-    options: ProposeOptions,
-  ): Promise<unknown> {
+  #awaited(proposed: Proposed, options: ProposeOptions): Promise<unknown> {
+    const caller = new AwaitingCaller<unknown>();
+    this.#propose(proposed, options, caller);
+    return caller.promise;
+  }
+
+  #propose({ kind, payload, message }: Proposed, options: ProposeOptions, caller: Caller<unknown>): void {
     const refused = proposeMistake(options) ?? this.#refusal(options) ?? this.#refuseBytes(payload.length);
     if (refused !== null) {
       this.#instruments.requestRefused('proposal', refused);
-      return Promise.reject(refused);
+      caller.reject(refused);
+      return;
     }
-    const request = this.#request<unknown>(options, this.#giveUp);
+    const limits = { timeoutMs: options.timeoutMs ?? this.#limits.timeoutMs, signal: options.signal };
+    const request = new Request(this.#timers, limits, new CountedProposal(this.#tally, kind, caller));
     const forwards = options.forward ?? this.#limits.forward ?? false;
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
     // Field by field: a spread object takes longer than all the rest of this.
     this.#enqueue({ kind, payload, waits, forwards, message, request });
-    return request.promise;
   }
 
   get isEmpty(): boolean {
@@ -157,11 +166,10 @@ export class ProposalQueue<Result> {
   ): void {
     this.#instruments.appended(piece.length, { from, term });
     let index = from;
-    for (const proposal of piece) {
-      const { request, message } = proposal;
+    for (const { request, message } of piece) {
       request.inLog = true;
       if (message !== null) this.#instruments.tracedAppend(message, { index, term });
-      this.#pending.register(index, term, new ProposalWaiter(proposal));
+      this.#pending.register(index, term, request);
       index += 1;
     }
   }
@@ -206,7 +214,7 @@ export class ProposalQueue<Result> {
     const refused = refusalOf(options, giveUpProposal);
     if (refused !== null) return refused;
     // Who gave up waiting is still filed until its entry is applied or excluded.
-    const pending = Math.max(this.#unsettled, this.#pending.size);
+    const pending = Math.max(this.#tally.unsettled, this.#pending.size);
     if (pending < this.#limits.pendingMax) return null;
     return new Overloaded(
       'pending-requests',
@@ -223,11 +231,6 @@ export class ProposalQueue<Result> {
     );
   }
 
-  readonly #giveUp: GiveUp = (inLog, why, cause) => {
-    const reason = this.#whyWaits();
-    return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, cause);
-  };
-
   #enqueue(proposal: QueuedProposal): void {
     this.#queuedBytes += proposal.payload.length;
     this.#proposals.push(proposal);
@@ -237,20 +240,6 @@ export class ProposalQueue<Result> {
   #takeQueued(): QueuedProposal[] {
     this.#queuedBytes = 0;
     return this.#proposals.splice(0).filter(({ request }) => !request.settled);
-  }
-
-  #request<T>(options: RequestOptions, giveUp: GiveUp): Request<T> {
-    this.#unsettled += 1;
-    const beganAt = this.#instruments.requestBegan('proposal');
-    return new Request<T>(
-      this.#timers,
-      { timeoutMs: options.timeoutMs ?? this.#limits.timeoutMs, signal: options.signal },
-      giveUp,
-      (failure) => {
-        this.#unsettled -= 1;
-        this.#instruments.requestEnded('proposal', beganAt, failure);
-      },
-    );
   }
 }
 

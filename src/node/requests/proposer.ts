@@ -2,6 +2,7 @@ import { ProposalDropped } from '../errors.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
 import type { CommandCodec } from '../state-machine.ts';
+import type { Caller } from './caller.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 import type { ProposeOptions } from './request.ts';
 
@@ -36,15 +37,15 @@ export class Proposer<Command, Result> {
   }
 
   /** An entry of the sessions of clients. */
-  proposeSession(payload: Uint8Array, options: ProposeOptions): Promise<SessionOutcome> {
+  proposeSession(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
     try {
       this.#parts.refuseWhenStopped();
     } catch (error) {
-      return Promise.reject(error);
+      caller.reject(error);
+      return;
     }
-    const outcome = this.#parts.queue.proposeSession(payload, options);
+    this.#parts.queue.proposeSession(payload, options, caller);
     this.#parts.wake();
-    return outcome;
   }
 
   /** This replica's own, which nobody waits for. */

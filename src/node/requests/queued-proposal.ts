@@ -1,8 +1,5 @@
 import { heldCommandBytes } from '../../raft/log/entry-size.ts';
 import type { ProposeMessage } from '../observing/channels.ts';
-import { refusalError } from '../sessions/refusal-error.ts';
-import type { SessionOutcome } from '../sessions/session-table.ts';
-import type { Waiter } from './pending-requests.ts';
 import type { Request } from './request.ts';
 
 /** A caller's command, until the core of a leader has it. */
@@ -17,27 +14,6 @@ export interface QueuedProposal {
   readonly forwards: boolean;
   /** null unless somebody listens. */
   readonly message: ProposeMessage | null;
-}
-
-/** Tells the caller what became of the entry. */
-export class ProposalWaiter implements Waiter {
-  readonly #kind: QueuedProposal['kind'];
-  readonly #request: Request<unknown>;
-
-  constructor({ kind, request }: Pick<QueuedProposal, 'kind' | 'request'>) {
-    this.#kind = kind;
-    this.#request = request;
-  }
-
-  applied(value: unknown): void {
-    // The session tells its caller, for only it knows of other attempts; to count a refusal these do not matter.
-    const refusal = this.#kind === 'session' ? refusalError(value as SessionOutcome, false) : null;
-    this.#request.succeed(value, refusal);
-  }
-
-  failed(error: Error): void {
-    this.#request.fail(error);
-  }
 }
 
 /** How many of them, from `start` on, make the next batch; at least one. */

@@ -1,4 +1,3 @@
-import { AsyncResource } from 'node:async_hooks';
 import type { Clock } from '../../doors/clock.ts';
 import { isPromiseLike } from '../../doors/promise-like.ts';
 import type { RequestId } from '../../raft/identity.ts';
@@ -8,9 +7,11 @@ import { channels } from '../observing/channels.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import { RenewedMap } from '../renewed-map.ts';
 import { RenewedSet } from '../renewed-set.ts';
+import { AwaitingCaller } from './caller.ts';
 import { CommonTimer } from './common-timer.ts';
+import { type Batch, QueuedRead, type ReadKeeper } from './queued-read.ts';
 import { type ReadConsistency, type ReadOptions, stalenessMistake } from './read-options.ts';
-import { type GiveUp, Request, refusalOf } from './request.ts';
+import { type GiveUp, refusalOf } from './request.ts';
 
 /** What the queue needs of the core. */
 export interface ReadGranter {
@@ -48,28 +49,6 @@ export class AppliedState<Query, Answer> {
   }
 }
 
-interface QueuedRead<Query, Answer> {
-  readonly query: Query;
-  /** The caller's async context: the query is asked for them alone. */
-  readonly context: AsyncResource;
-  readonly request: Request<Answer>;
-  readonly maxStalenessMs: number | null;
-  /** null for a local one, and until the core is asked. */
-  batch: Batch<Query, Answer> | null;
-}
-
-/** The reads of one turn of one kind: they share one question to the core. */
-interface Batch<Query, Answer> {
-  readonly reads: readonly QueuedRead<Query, Answer>[];
-  readonly lease: boolean;
-  /** How many of them are not settled. */
-  unsettled: number;
-  /** null while there is no core to ask. */
-  readId: RequestId | null;
-  /** What has to be applied before they are answered; null until the core has granted them. */
-  index: Index | null;
-}
-
 /**
  * Reads on their way: queued within a turn of the event loop, then granted by the core (see read-index.ts there),
  * then answered once the state machine holds what they must see. Whatever ends in between, a leader or the
@@ -88,6 +67,7 @@ export class ReadQueue<Query, Answer> {
   readonly #state: Pick<AppliedState<Query, Answer>, 'index' | 'query'>;
   readonly #granter: ReadGranter;
   readonly #instruments: Instruments;
+  readonly #keeper: ReadKeeper<Query, Answer>;
   /** Of this turn: the core is asked at its end. */
   readonly #fresh: Record<'linearizable' | 'lease', QueuedRead<Query, Answer>[]> = {
     linearizable: [],
@@ -120,6 +100,15 @@ export class ReadQueue<Query, Answer> {
     this.#state = state;
     this.#granter = granter;
     this.#instruments = instruments;
+    this.#keeper = {
+      timers: this.#timers,
+      whatKeeps: (read) => this.#whatKeeps(read),
+      onSettled: (read, failure) => {
+        this.#unsettled -= 1;
+        instruments.requestEnded('read', read.beganAt, failure);
+        this.#forget(read);
+      },
+    };
   }
 
   /** Reads of this process that wait for their answer. */
@@ -145,26 +134,18 @@ export class ReadQueue<Query, Answer> {
     }
     this.#unsettled += 1;
     const beganAt = this.#instruments.requestBegan('read');
-    const read: QueuedRead<Query, Answer> = {
-      query,
-      context: new AsyncResource('KontikiRead'),
-      maxStalenessMs: options.maxStalenessMs ?? null,
-      batch: null,
-      request: new Request<Answer>(
-        this.#timers,
-        { timeoutMs: options.timeoutMs ?? this.#limits.timeoutMs, signal: options.signal },
-        (_inLog, why, cause) =>
-          new ReadFailed(`the read did not finish: ${why}; ${this.#whatKeeps(read)}`, { cause }),
-        (failure) => {
-          this.#unsettled -= 1;
-          this.#instruments.requestEnded('read', beganAt, failure);
-          this.#forget(read);
-        },
-      ),
-    };
+    const caller = new AwaitingCaller<Answer>();
+    const read = new QueuedRead(
+      this.#keeper,
+      { query, maxStalenessMs: options.maxStalenessMs ?? null, beganAt, caller },
+      {
+        timeoutMs: options.timeoutMs ?? this.#limits.timeoutMs,
+        signal: options.signal,
+      },
+    );
     if (consistency === 'local') this.#local.add(read);
     else this.#fresh[consistency].push(read);
-    return read.request.promise;
+    return caller.promise;
   }
 
   /** At the end of a turn: asks the core for what was queued, and answers what can be answered. */

@@ -1,6 +1,7 @@
 import type { Clock, TimerHandle } from '../../doors/clock.ts';
 import { Closed, ReadFailed } from '../errors.ts';
-import { type GiveUp, Request, type RequestOptions, refusalOf } from './request.ts';
+import { AwaitedRequest } from './awaited-request.ts';
+import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 
 /** Of a node that is not ready yet. Its reasons are many, and no event tells of them all. */
 const LOOK_EVERY_MS = 50;
@@ -26,7 +27,7 @@ export function waitUntilReady(
   const refused = refusalOf(options, giveUp);
   if (refused !== null) return Promise.reject(refused);
   let timer: TimerHandle | null = null;
-  const request = new Request<void>(clock, options, giveUp, () => {
+  const request = new AwaitedRequest<void>(clock, options, giveUp, () => {
     if (timer !== null) clock.clearTimer(timer);
   });
   const look = (): void => {

@@ -1,7 +1,8 @@
 import type { TimerHandle } from '../../doors/clock.ts';
 import { type KontikiError, OutcomeUnknown, ProposalDropped } from '../errors.ts';
-import { onAborted, signalMistake } from './abort-signal.ts';
-import type { Timers } from './common-timer.ts';
+import type { Place } from '../row.ts';
+import { type SignalWatcher, SignalWatchers, signalMistake } from './abort-signal.ts';
+import type { Timed, Timers } from './common-timer.ts';
 
 export interface RequestOptions {
   /** Gives up waiting; milliseconds. Default: the node's `requestTimeoutMs`. */
@@ -32,59 +33,72 @@ export function withTimeout(
   return { timeoutMs, signal, forward, whenNoLeader };
 }
 
-/** One caller: settles once, whichever of result, timeout, abort and failure comes first. */
-export class Request<T> {
-  readonly promise: Promise<T>;
+export type RequestLimits = RequestOptions & { readonly timeoutMs: number };
+
+/** Whoever made a request. It hears of its end once, and at once. */
+export interface RequestOwner<T> {
+  /** Makes the error for a request whose time is up, or that was aborted. */
+  giveUp(inLog: boolean, why: string, cause: unknown): KontikiError;
+  onSucceeded(value: T): void;
+  onFailed(error: unknown): void;
+}
+
+/**
+ * One call: settles once, whichever of result, timeout, abort and failure comes first.
+ *
+ * It tells objects, and makes no functions or promises. What a request is made of has left the processor's cache by the time its
+ * answer comes, so it costs by its bytes.
+ */
+export class Request<T> implements Timed, SignalWatcher {
   /** False for as long as it is certain that no log has it. */
   inLog = false;
-  settled = false;
+  /** null once settled: who gave up may stay filed for long, and must not keep what the call was made of. */
+  #owner: RequestOwner<T> | null;
   readonly #timers: Timers;
+  readonly #timeoutMs: number;
   readonly #timer: TimerHandle;
-  readonly #forgetSignal: (() => void) | undefined;
-  readonly #onSettled: (failure: { readonly error: unknown } | null) => void;
-  #resolve: (value: T) => void = notYet;
-  #reject: (error: unknown) => void = notYet;
+  readonly #watchers: SignalWatchers | null;
+  readonly #watch: Place<SignalWatcher> | undefined;
 
-  constructor(
-    timers: Timers,
-    { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
-    giveUp: GiveUp,
-    onSettled: (failure: { readonly error: unknown } | null) => void,
-  ) {
-    this.promise = new Promise<T>((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
+  constructor(timers: Timers, { timeoutMs, signal }: RequestLimits, owner: RequestOwner<T>) {
+    this.#owner = owner;
     this.#timers = timers;
-    this.#timer = timers.setTimer(timeoutMs, () =>
-      this.fail(giveUp(this.inLog, `not finished within ${timeoutMs} ms`, undefined)),
-    );
-    this.#forgetSignal =
-      signal &&
-      onAborted(signal, () => this.fail(giveUp(this.inLog, 'aborted by the caller', signal.reason)));
-    this.#onSettled = onSettled;
+    this.#timeoutMs = timeoutMs;
+    this.#timer = timers.setTimer(timeoutMs, this);
+    this.#watchers = signal ? SignalWatchers.of(signal) : null;
+    this.#watch = this.#watchers?.add(this);
   }
 
-  /** @param refusal - null unless the value says that it was refused: then that is why, where failures are counted. */
-  succeed(value: T, refusal: Error | null = null): void {
-    if (this.#finish(refusal === null ? null : { error: refusal })) this.#resolve(value);
+  get settled(): boolean {
+    return this.#owner === null;
+  }
+
+  succeed(value: T): void {
+    this.#settle()?.onSucceeded(value);
   }
 
   fail(error: unknown): void {
-    if (this.#finish({ error })) this.#reject(error);
+    this.#settle()?.onFailed(error);
   }
 
-  #finish(failure: { readonly error: unknown } | null): boolean {
-    if (this.settled) return false;
-    this.settled = true;
+  onDue(): void {
+    this.fail(this.#owner?.giveUp(this.inLog, `not finished within ${this.#timeoutMs} ms`, undefined));
+  }
+
+  onAborted(reason: unknown): void {
+    this.fail(this.#owner?.giveUp(this.inLog, 'aborted by the caller', reason));
+  }
+
+  /** @returns who is to be told; null: it was settled before. */
+  #settle(): RequestOwner<T> | null {
+    const owner = this.#owner;
+    if (owner === null) return null;
+    this.#owner = null;
     this.#timers.clearTimer(this.#timer);
-    this.#forgetSignal?.();
-    this.#onSettled(failure);
-    return true;
+    if (this.#watch !== undefined) this.#watchers?.delete(this.#watch);
+    return owner;
   }
 }
-
-const notYet = (): void => {};
 
 /** Why a request is not even begun: its options make no sense, or nobody waits any more. */
 export function refusalOf({ timeoutMs, signal }: RequestOptions, giveUp: GiveUp): Error | null {

@@ -2,6 +2,7 @@ import type { Clock } from '../../doors/clock.ts';
 import type { Random } from '../../doors/random.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { TakeMemory } from '../../transport/byte-writer.ts';
+import { AwaitingCaller, type Caller } from '../requests/caller.ts';
 import { type ProposeOptions, withTimeout } from '../requests/request.ts';
 import type { CommandCodec } from '../state-machine.ts';
 import { AppliedSessions } from './applied-sessions.ts';
@@ -38,8 +39,8 @@ export interface NodeSessionsParts<Command, Result> {
   notKept(index: Index, error: Error): void;
   /** @throws ProposalDropped */
   encode(command: Command): Uint8Array;
-  /** Proposes a session entry; resolves with what became of it when it was applied here. */
-  propose(payload: Uint8Array, options: ProposeOptions): Promise<SessionOutcome>;
+  /** Proposes a session entry; the caller hears what became of it when it was applied here. */
+  propose(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void;
   /** How long a call of a session goes on asking for an outcome that is lost; null: it is told so. */
   persistsForMs(options: ProposeOptions): number | null;
   /** Proposes one that nobody waits for: what is lost is made up for by the next. */
@@ -71,9 +72,13 @@ export class NodeSessions<Command, Result> {
     };
   }
 
-  /** One attempt at an entry; what comes of it has to be `checked`. Rejects as `RaftNode.propose` does. */
-  attempt(record: Unstamped, options: ProposeOptions): Promise<SessionOutcome> {
-    return this.#parts.propose(encodeSessionRecord(record, this.stamps.stamp(), this.#parts.memory), options);
+  /** One attempt at an entry; what comes of it has to be `checked`. Fails as `RaftNode.propose` does. */
+  attempt(record: Unstamped, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
+    this.#parts.propose(
+      encodeSessionRecord(record, this.stamps.stamp(), this.#parts.memory),
+      options,
+      caller,
+    );
   }
 
   /** @throws as `RaftNode.session` does. */
@@ -94,7 +99,7 @@ export class NodeSessions<Command, Result> {
   /** What an earlier entry executed is an answer to this command only if it was this one. */
   checked(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome> {
     const index = outcome.kind === 'repeated' || outcome.kind === 'refused' ? outcome.index : undefined;
-    return record.kind === 'command' && index !== undefined
+    return index !== undefined && record.kind === 'command'
       ? this.#compared(record, outcome, index)
       : outcome;
   }
@@ -113,8 +118,12 @@ export class NodeSessions<Command, Result> {
 
   #persist(record: Unstamped, options: ProposeOptions, onLost: () => void): Promise<SessionOutcome> {
     const timeoutMs = this.#parts.persistsForMs(options);
-    if (timeoutMs === null) return this.attempt(record, options);
-    const attempt = (limits: ProposeOptions): Promise<SessionOutcome> => this.attempt(record, limits);
+    const attempt = (limits: ProposeOptions): Promise<SessionOutcome> => {
+      const caller = new AwaitingCaller<SessionOutcome>();
+      this.attempt(record, limits, caller);
+      return caller.promise;
+    };
+    if (timeoutMs === null) return attempt(options);
     return keepAsking(this.#parts.clock, withTimeout(options, timeoutMs), attempt, onLost);
   }
 }

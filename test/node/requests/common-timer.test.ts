@@ -6,7 +6,7 @@ function setUp() {
   const clock = new ManualClock();
   const timers = new CommonTimer(clock, 100);
   const rang: string[] = [];
-  const set = (name: string, delayMs = 100) => timers.setTimer(delayMs, () => rang.push(name));
+  const set = (name: string, delayMs = 100) => timers.setTimer(delayMs, { onDue: () => rang.push(name) });
   return { clock, timers, rang, set };
 }
 
@@ -51,9 +51,11 @@ describe('timers of one length', () => {
 
   it('may be set and cleared by what rings', () => {
     const { clock, timers, rang, set } = setUp();
-    timers.setTimer(100, () => {
-      timers.clearTimer(second);
-      set('later');
+    timers.setTimer(100, {
+      onDue() {
+        timers.clearTimer(second);
+        set('later');
+      },
     });
     const second = set('cleared');
     clock.advance(50);

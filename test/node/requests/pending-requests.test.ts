@@ -9,8 +9,8 @@ function waiter() {
   const seen: unknown[] = [];
   return {
     seen,
-    applied: (result: unknown) => void seen.push(result),
-    failed: (error: Error) => void seen.push(error),
+    succeed: (result: unknown) => void seen.push(result),
+    fail: (error: Error) => void seen.push(error),
   };
 }
 

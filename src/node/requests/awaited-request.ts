@@ -1,0 +1,25 @@
+import type { Clock } from '../../doors/clock.ts';
+import { AwaitingCaller } from './caller.ts';
+import { ownTimers } from './common-timer.ts';
+import { type GiveUp, Request, type RequestLimits } from './request.ts';
+
+/** A request of a kind that is seldom made, with a promise and a timer of its own. */
+export class AwaitedRequest<T> extends Request<T> {
+  readonly promise: Promise<T>;
+
+  constructor(clock: Clock, limits: RequestLimits, giveUp: GiveUp, onSettled: () => void) {
+    const caller = new AwaitingCaller<T>();
+    super(ownTimers(clock), limits, {
+      giveUp,
+      onSucceeded(value) {
+        onSettled();
+        caller.resolve(value);
+      },
+      onFailed(error) {
+        onSettled();
+        caller.reject(error);
+      },
+    });
+    this.promise = caller.promise;
+  }
+}
