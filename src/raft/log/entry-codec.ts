@@ -1,6 +1,7 @@
 import type { MemberId } from '../identity.ts';
 import type { Configuration, Member, Metadata } from '../membership/configuration.ts';
 import type { ConfigurationEntry, Entry, Index, Term } from './entry.ts';
+import { payloadEntry } from './payload-entry.ts';
 
 /**
  * The bytes of an entry's payload, on the wire and on disk: a command is its own bytes (never copied), and so
@@ -29,7 +30,7 @@ export function decodeEntryPayload(kind: Entry['kind'], index: Index, term: Term
   switch (kind) {
     case 'command':
     case 'session':
-      return { kind, index, term, payload: bytes };
+      return payloadEntry(kind, index, term, bytes);
     case 'noop':
       if (bytes.length > 0) throw new MalformedEntry(`a no-op with ${bytes.length} bytes of payload`);
       return { kind, index, term };

@@ -6,6 +6,7 @@ import type { Entry, Index } from './entry.ts';
 import { heldBytes } from './entry-size.ts';
 import { heldAfter } from './log.ts';
 import { appendEntry, lastNotCharged, trimCache } from './log-changes.ts';
+import { payloadEntry } from './payload-entry.ts';
 import type { Proposal, ProposeResult } from './proposal.ts';
 
 /** All of them or none. */
@@ -58,5 +59,5 @@ function entryOf(state: RaftState, proposal: Proposal, index: Index): Entry {
   const { term } = state.hardState;
   return proposal.kind === 'noop'
     ? { kind: 'noop', index, term }
-    : { kind: proposal.kind, index, term, payload: proposal.payload };
+    : payloadEntry(proposal.kind, index, term, proposal.payload);
 }
