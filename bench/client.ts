@@ -1,7 +1,7 @@
 // Callers in a process that is no member, over TCP to three replica processes with their logs on disk: by plain links, by
 // encrypted ones, and to etcd, which take turns second by second: a shared machine's speed drifts by a third within a minute.
 import { fork } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { access, constants, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { asks } from './child.ts';
@@ -28,6 +28,7 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
   console.log(
     '  Our state machine counts commands, and a read gives the count; etcd keeps and gives values.',
   );
+  const etcdload = await findEtcdload();
   await inScratchDirectory(
     { scratch, name: 'client', bytesFree: (4 + rounds) * ROUND_BYTES },
     async (directory) => {
@@ -36,7 +37,7 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
       try {
         contenders.push(await startOurs(join(directory, 'plain'), {}));
         contenders.push(await startOurs(join(directory, 'encrypted'), certificates));
-        const etcd = await startEtcd(join(directory, 'etcd'));
+        const etcd = await startEtcd(join(directory, 'etcd'), etcdload);
         if (etcd !== null) contenders.push(etcd);
         row(
           '',
@@ -45,7 +46,7 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
           'encrypted',
           'p99',
           'ratio',
-          ...(etcd === null ? [] : ['etcd', 'p99', 'ratio']),
+          ...(etcd === null ? [] : [etcd.name, 'p99', 'ratio']),
         );
         for (const operation of OPERATIONS) {
           const load = { operation, valueBytes: VALUE_BYTES };
@@ -59,6 +60,19 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
       }
     },
   );
+}
+
+/** Among the programs that put other systems through our work, where somebody has built those. */
+async function findEtcdload(): Promise<string | undefined> {
+  const { PEERS_BUILT: built } = process.env;
+  if (!built) return undefined;
+  const program = join(built, 'etcdload', 'etcdload');
+  await access(program, constants.X_OK).catch((cause: unknown) => {
+    throw new Error(`PEERS_BUILT is set, and there is no program ${program}: build it, or unset that`, {
+      cause,
+    });
+  });
+  return program;
 }
 
 /** Prints one row. Each ratio is the median of those within a round. */

@@ -2,7 +2,7 @@
 // write or read 256 bytes under one of many keys, one call after another.
 //
 // usage: etcd DIRECTORY PORT PORT PORT PORT PORT PORT
-// reads lines "propose|linearizable CALLERS SECONDS", and prints for each: calls per second, median and 99th percentile in milliseconds
+// prints where the leader serves; then reads lines "propose|linearizable CALLERS SECONDS", and prints for each: calls per second, median and 99th percentile in milliseconds
 package main
 
 import (
@@ -50,6 +50,7 @@ func main() {
 		return err
 	}
 	clients := connectToLeader(ports[:members], value)
+	fmt.Println(clients[0].Endpoints()[0])
 	for {
 		var operation string
 		var callers int

@@ -5,12 +5,24 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { type Contender, parseFigures } from './figures.ts';
+import { type Contender, type Figures, figuresOf } from './figures.ts';
+import type { LoadSettings } from './load.ts';
 
 const run = promisify(execFile);
+/** As etcd.go has. */
+const CONNECTIONS = 16;
 
-/** Three etcd processes and their callers (etcd.go); null, having said why, where they cannot be had. */
-export async function startEtcd(directory: string): Promise<Contender | null> {
+export interface Etcd extends Contender {
+  /** Whose callers are measured. */
+  readonly name: 'etcd' | 'etcdload';
+}
+
+/**
+ * Three etcd processes and their callers (etcd.go); null, having said why, where they cannot be had.
+ *
+ * @param etcdload - a program that calls in their place, see `measureBy`.
+ */
+export async function startEtcd(directory: string, etcdload?: string): Promise<Etcd | null> {
   const program = join(directory, 'etcd');
   if (!(await build(program))) return null;
   const ports = (await freePorts(6)).map(String);
@@ -19,19 +31,34 @@ export async function startEtcd(directory: string): Promise<Contender | null> {
   const lines = createInterface(callers.stdout)[Symbol.asyncIterator]();
   // That it has ended shows where its answer is missing.
   callers.stdin.on('error', () => {});
+  const nextLine = async (): Promise<string> => {
+    const { done, value } = await lines.next();
+    if (done) throw new Error('the callers of etcd have ended');
+    return value;
+  };
+  const leader = await nextLine();
   return {
+    name: etcdload === undefined ? 'etcd' : 'etcdload',
     async measure(load) {
+      if (etcdload !== undefined) return measureBy(etcdload, leader, load);
       callers.stdin.write(`${load.operation} ${load.callers} ${load.seconds}\n`);
-      const { done, value } = await lines.next();
-      const [figures] = done ? [] : parseFigures(value);
-      if (figures === undefined) throw new Error('the callers of etcd have ended');
-      return figures;
+      return figuresOf(await nextLine());
     },
     async close() {
       callers.stdin.end();
       await ended;
     },
   };
+}
+
+/** It takes `ENDPOINT put|get SECONDS CONNECTIONS CALLERS`, and warms up for half a second, as our callers do. */
+async function measureBy(etcdload: string, leader: string, load: LoadSettings): Promise<Figures> {
+  const { operation, seconds, callers } = load;
+  const sizes = [seconds, Math.min(callers, CONNECTIONS), callers].map(String);
+  const { stdout } = await run(etcdload, [leader, operation === 'propose' ? 'put' : 'get', ...sizes]);
+  const found = /ops\/s=(\S+) p50=(\S+)ms p99=(\S+)ms errs=0$/m.exec(stdout);
+  if (found === null) throw new Error(`${etcdload} told of no run without errors: ${stdout.trim()}`);
+  return figuresOf(found.slice(1).join(' '));
 }
 
 async function build(program: string): Promise<boolean> {

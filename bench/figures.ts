@@ -11,13 +11,12 @@ export interface Contender {
 
 /** What a peer's program prints of each load on a line: calls per second, median and 99th percentile in milliseconds. */
 export function parseFigures(printed: string): Figures[] {
-  return printed
-    .trim()
-    .split('\n')
-    .map((line) => {
-      const [perSecond = Number.NaN, p50Ms = Number.NaN, p99Ms = Number.NaN] = line.split(' ').map(Number);
-      return { perSecond, p50Ms, p99Ms };
-    });
+  return printed.trim().split('\n').map(figuresOf);
+}
+
+export function figuresOf(line: string): Figures {
+  const [perSecond = Number.NaN, p50Ms = Number.NaN, p99Ms = Number.NaN] = line.split(' ').map(Number);
+  return { perSecond, p50Ms, p99Ms };
 }
 
 /** Of the load at `place` in each round. */
