@@ -67,12 +67,13 @@ async function findEtcdload(): Promise<string | undefined> {
   const { PEERS_BUILT: built } = process.env;
   if (!built) return undefined;
   const program = join(built, 'etcdload', 'etcdload');
-  await access(program, constants.X_OK).catch((cause: unknown) => {
-    throw new Error(`PEERS_BUILT is set, and there is no program ${program}: build it, or unset that`, {
-      cause,
-    });
-  });
-  return program;
+  try {
+    await access(program, constants.X_OK);
+    return program;
+  } catch {
+    console.log(`  PEERS_BUILT is set, and there is no program ${program}: etcd.go calls etcd.`);
+    return undefined;
+  }
 }
 
 /** Prints one row. Each ratio is the median of those within a round. */

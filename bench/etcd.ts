@@ -51,7 +51,7 @@ export async function startEtcd(directory: string, etcdload?: string): Promise<E
   };
 }
 
-/** It takes `ENDPOINT put|get SECONDS CONNECTIONS CALLERS`, and warms up for half a second, as our callers do. */
+/** It takes `ENDPOINT put|get SECONDS CONNECTIONS CALLERS`, connects anew each time, and counts after half a second. */
 async function measureBy(etcdload: string, leader: string, load: LoadSettings): Promise<Figures> {
   const { operation, seconds, callers } = load;
   const sizes = [seconds, Math.min(callers, CONNECTIONS), callers].map(String);

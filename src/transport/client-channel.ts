@@ -2,7 +2,7 @@ import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 
 /**
  * One end of a connection between a replica and a client, which is no member: whole messages, each once and in order, until
- * it ends.
+ * it ends. It never throws, for a replica answers while it applies: what goes wrong ends the connection.
  */
 export interface ClientChannel {
   /** Of no effect once the connection has ended. The bytes must not change any more. */
