@@ -15,6 +15,8 @@ const CALLERS = 16;
 /** Groups that are founded at a time. */
 const STEP = 50;
 const SECONDS = 5;
+/** Some time after a load V8 tidies its heap, for a quarter of a second. That is counted, and must not outweigh all else. */
+const IDLE_SECONDS = 60;
 
 /** Prints the section. The directory is made and emptied. */
 export async function benchGroups(scratch: string, idle: number): Promise<void> {
@@ -36,13 +38,13 @@ export async function benchGroups(scratch: string, idle: number): Promise<void> 
     const open = (from: number, to: number): Promise<object> =>
       all(hosts, { kind: 'open', members, from, to });
     await open(0, 1);
-    const one = await restOf(hosts);
+    const one = await restOf(hosts, SECONDS);
     await measured(hosts, 1);
     await open(1, BUSY);
     await measured(hosts, BUSY);
     // All elections at once are more than three processes on one machine bear.
     for (let from = BUSY; from < idle; from += STEP) await open(from, Math.min(from + STEP, idle));
-    const many = await restOf(hosts);
+    const many = await restOf(hosts, IDLE_SECONDS);
     row(
       `${idle.toLocaleString('en')} idle groups`,
       `${(100 * many.share).toFixed(1)}% of a core in each process`,
@@ -63,10 +65,13 @@ function all<Told extends object>(hosts: readonly ChildProcess[], ask: GroupsAsk
 }
 
 /** Of the process that needs the most. */
-async function restOf(hosts: readonly ChildProcess[]): Promise<{ share: number; residentBytes: number }> {
+async function restOf(
+  hosts: readonly ChildProcess[],
+  seconds: number,
+): Promise<{ share: number; residentBytes: number }> {
   // They fall silent first.
   await all(hosts, { kind: 'rest', seconds: SECONDS });
-  const rested = await all<{ share: number }>(hosts, { kind: 'rest', seconds: SECONDS });
+  const rested = await all<{ share: number }>(hosts, { kind: 'rest', seconds });
   const weighed = await all<{ residentBytes: number }>(hosts, { kind: 'weigh' });
   return {
     share: Math.max(...rested.map(({ share }) => share)),
