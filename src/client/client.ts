@@ -5,8 +5,7 @@ import {
   type ReadOptions,
   stalenessMistake,
 } from '../node/requests/read-options.ts';
-import type { RequestLimits } from '../node/requests/request.ts';
-import { type GiveUp, type RequestOptions, refusalOf } from '../node/requests/request.ts';
+import { type GiveUp, type RequestLimits, type RequestOptions, refusalOf } from '../node/requests/request.ts';
 import type { NodeId } from '../raft/identity.ts';
 import { Courier } from './courier.ts';
 import { type ClientOptions, type ClientSettings, clientSettings } from './options.ts';

@@ -78,7 +78,7 @@ export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
   }
 
   giveUp(isSent: boolean, why: string, cause: unknown): KontikiError {
-    return this.givenUp(isSent, isSent ? why : `${why}; ${this.whatKeeps()}`, cause);
+    return this.errorOfGivingUp(isSent, isSent ? why : `${why}; ${this.whatKeeps()}`, cause);
   }
 
   onSucceeded(value: Value): void {
@@ -95,7 +95,7 @@ export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
   protected abstract onDelivered(outcome: Delivered): void;
 
   /** The error of a call whose time is up, or that was aborted. */
-  protected abstract givenUp(isSent: boolean, why: string, cause: unknown): KontikiError;
+  protected abstract errorOfGivingUp(isSent: boolean, why: string, cause: unknown): KontikiError;
 
   protected onSettled(): void {}
 

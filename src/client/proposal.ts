@@ -58,7 +58,7 @@ export class Proposal<Result> extends Errand<Result> {
     else this.request.succeed(this.#decode(outcome.payload));
   }
 
-  protected givenUp(isSent: boolean, why: string, cause: unknown): KontikiError {
+  protected errorOfGivingUp(isSent: boolean, why: string, cause: unknown): KontikiError {
     return isSent || this.isDoubtful
       ? new OutcomeUnknown(`the command may or may not be applied: ${why}`, { cause })
       : new ProposalDropped(`the command was not proposed: ${why}`, { cause });

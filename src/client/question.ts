@@ -25,14 +25,16 @@ export class Question<Answer> extends Errand<Answer> {
   }
 
   end(error: KontikiError): void {
-    this.request.fail(error instanceof OutcomeUnknown ? this.givenUp(true, error.message, error) : error);
+    this.request.fail(
+      error instanceof OutcomeUnknown ? this.errorOfGivingUp(true, error.message, error) : error,
+    );
   }
 
   protected onDelivered(outcome: Delivered): void {
     this.request.succeed(this.#asking.answerOf(outcome));
   }
 
-  protected givenUp(isSent: boolean, why: string, cause: unknown): KontikiError {
+  protected errorOfGivingUp(isSent: boolean, why: string, cause: unknown): KontikiError {
     const what = isSent || this.isDoubtful ? 'no answer' : 'nobody could be asked';
     return new ReadFailed(`${what}: ${why}`, { cause });
   }
