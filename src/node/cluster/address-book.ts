@@ -8,10 +8,10 @@ import type { RaftState } from '../../raft/state.ts';
 import type { Peer, Transport } from '../../transport/contract.ts';
 
 /**
- * Tells the transport whom it may be asked to reach, and where: whoever the configuration in force lists, or
- * the one before it as long as that matters, whoever asks to be let in, and whom this replica asks itself.
- * Looked at after every drain, so it compares by identity first: the core replaces these objects when they
- * change, and never changes them in place.
+ * Keeps the transport's peer list up to date. The list holds the members of the current configuration, those
+ * of the previous one while they are still needed, the nodes that ask to join, and the nodes that this
+ * replica sends requests to. It is checked after every drain of the core's effects, so objects are compared
+ * by identity first: the core replaces them when they change and never mutates them.
  */
 export class AddressBook {
   readonly #transport: Pick<Transport, 'setPeers'>;
@@ -19,15 +19,18 @@ export class AddressBook {
   readonly #given: readonly BootstrapMember[];
   #configuration: Configuration | null = null;
   #before: Configuration | null = null;
-  /** Of a log that lost its beginning; the core knows nobody then, until it has it back. */
+  /**
+   * The last known configuration of a log whose beginning was lost. Until the log is repaired, the core knows
+   * of no members.
+   */
   #lastKnown: Configuration | null = null;
   #newcomers: readonly Newcomer[] = [];
   #hints: readonly Peer[] = [];
   #told = '[]';
 
   /**
-   * @param ownAddress - where this replica itself is reached.
-   * @param given - the operator's list of this start.
+   * @param ownAddress - Returns the address at which this replica can be reached.
+   * @param given - The bootstrap or join list that this replica was started with.
    */
   constructor(
     transport: Pick<Transport, 'setPeers'>,
@@ -40,16 +43,22 @@ export class AddressBook {
   }
 
   /**
-   * A new boot: its configuration is told anew.
+   * Starts a new boot (an opening of the storage), so that the next `follow` reports its configuration as
+   * new.
    *
-   * @param lastKnown - whom a damaged log may be repaired from, while the core knows of no configuration.
+   * @param lastKnown - The members from which a damaged log can be repaired while the core has no
+   *   configuration.
    */
   begin(lastKnown: Configuration | null): void {
     this.#configuration = null;
     this.#lastKnown = lastKnown;
   }
 
-  /** @returns the configuration, when it is another than at the last look; else null. */
+  /**
+   * Updates the transport's peer list from the current state.
+   *
+   * @returns The configuration if it has voters and has changed since the last call, otherwise null.
+   */
   follow(state: RaftState, hints: readonly Peer[]): Configuration | null {
     const configuration = currentConfiguration(state);
     const before = configurationBefore(state);
@@ -68,7 +77,8 @@ export class AddressBook {
     const own = { id: state.self.id, address: this.#ownAddress(state) };
     const others = [this.#before, configuration.voters.length === 0 ? this.#lastKnown : null];
     const listed = [configuration, ...others.filter((one) => one !== null)].flatMap(members);
-    // Under its own name there is somebody else only elsewhere: at its own address is this one, or was.
+    // A peer with this replica's id is another server only if it has another address. At this replica's own
+    // address it is this replica or a predecessor.
     const peers = peersOf(state, listed, this.#hints, this.#given).filter(
       ({ id, address }) => id !== own.id || address !== own.address,
     );
@@ -79,8 +89,9 @@ export class AddressBook {
 }
 
 /**
- * The configuration before the one in force, as long as somebody needs those that only it lists: a leader that
- * removes itself needs the answers of the others until that is committed, and tells those that it removed.
+ * Returns the previous configuration while members that only it lists must still be reachable, otherwise
+ * null. A leader that removes itself needs the other members' responses until the change is committed, and a
+ * leader notifies the members that it removed.
  */
 function configurationBefore({ configurations, commitIndex, progress }: RaftState): Configuration | null {
   const latest = configurations.at(-1);
@@ -91,14 +102,15 @@ function configurationBefore({ configurations, commitIndex, progress }: RaftStat
 }
 
 /**
- * Addresses are hints: who is there says so itself. A member is looked for where the configuration has it, and then wherever
- * else this replica was told that somebody of its id is, by its operator's list or by whoever it asked: all may have moved
- * since it last heard of them. Not where somebody with a member's name says that it is: that may be a copy of it, which
- * votes as if it were the member.
+ * Builds the transport's peer list. Addresses are only hints, because a peer identifies itself when it
+ * connects. A member is tried first at its address in the configuration, then at any other address known for
+ * its id from the operator's list or from a join response, because all members may have moved since this
+ * replica last had contact. An address that a sender merely claims under a member's identity is not used: the
+ * sender may be a copy of the member, and would vote in its place.
  *
- * Of several that share an id, one whom this replica asks comes first, because what it is asked names no incarnation. Where a
- * pair that asks to be let in says it is reached, it is reached, and not where the lists have its id: there the member is
- * that it is a double of.
+ * Among peers that share an id, one that this replica sends requests to comes first, because those requests
+ * name no incarnation. A newcomer (a node that asks to join) is contacted only at the address that it gave.
+ * The address listed for its id belongs to the member that it duplicates.
  */
 function peersOf(
   state: RaftState,

@@ -14,32 +14,43 @@ export interface AnnouncingSettings {
 
 export interface AnnouncingActions {
   send(to: MemberId, message: JoinRequest): void;
-  /** This leader is not where its own configuration has it. */
+  /** Called when this replica is the leader and its configuration lists it at an outdated address. */
   moved(address: string): void;
 }
 
 /**
- * Says where this replica is to those that cannot know it, by the very words of who asks to be let in, which every release
- * understands:
+ * Announces this replica's address to peers that cannot know it. The announcement is a `JoinRequest`, which
+ * every release understands. There are two cases:
  *
- * - a leader, to members that do not answer. One that was away while the others moved, or were replaced, hears it and has no
- *   address to answer; nothing but the leader's own word brings it back.
- * - a member that was started at another address than its configuration has, and is not found there, to the leader, which
- *   corrects it. Whoever comes later, and has no list of today, goes by the configuration alone.
+ * - A leader announces itself to members that do not respond. A member that was down while the others moved
+ *   or were replaced receives the leader's messages but has no address to reply to, and only the leader can
+ *   supply one.
+ * - A member that was started at a new address, and is not reachable at the one in the configuration,
+ *   announces itself to the leader, which corrects the configuration. Nodes that arrive later without an
+ *   up-to-date list rely on the configuration alone.
  */
 export class Announcing {
   readonly #state: RaftState;
   readonly #settings: AnnouncingSettings;
   readonly #actions: AnnouncingActions;
-  /** Where the configuration had this replica when it was started: whatever it says later is newer than the operator's word. */
+  /**
+   * This replica's address in the configuration at startup. If the configuration changes it later, that
+   * change is newer than the startup options and takes precedence.
+   */
   readonly #addressBefore: string | null;
   #configuration: Configuration | null = null;
   #isMisplaced = false;
-  /** It looks for itself where the configuration has it, or will do so again. */
+  /** True while a probe of the configured address is running or the next one is scheduled. */
   #isLooking = false;
-  /** Where it found itself. That address is not corrected during this boot: a name server may fail for a moment. */
+  /**
+   * A configured address at which a probe reached this replica. It is not corrected during this boot, because
+   * a later probe may fail on a brief DNS outage.
+   */
   #found: string | null = null;
-  /** Where it did not, though it did where this start says. */
+  /**
+   * A configured address at which a probe failed to reach this replica, while the address from the startup
+   * options worked.
+   */
   #wrong: string | null = null;
   #timer: TimerHandle | null = null;
   #lookAgain: TimerHandle | null = null;
@@ -52,7 +63,7 @@ export class Announcing {
     this.#addressBefore = configuredAddress(state);
   }
 
-  /** Called after every drain. */
+  /** Schedules an announcement if one is needed. Called after every drain of the core's effects. */
   look(): void {
     const configuration = currentConfiguration(this.#state);
     if (configuration !== this.#configuration) {
@@ -74,7 +85,10 @@ export class Announcing {
     this.#lookAgain = null;
   }
 
-  /** Now and then, as long as the configuration has it elsewhere than this start says. */
+  /**
+   * Periodically probes which address reaches this replica, for as long as the configuration and the startup
+   * options disagree.
+   */
   #lookForItself(): void {
     const { ownAddress, clock } = this.#settings;
     const disputed = ownAddress.disputed(this.#state);
@@ -121,7 +135,10 @@ export class Announcing {
     return contactAt === null || now - contactAt > options.electionTimeoutMinMs;
   }
 
-  /** Only by what the operator says: the same place may have one name for who listens there and another for the others. */
+  /**
+   * Whether the address in the configuration must be corrected. Only an address that the operator specified
+   * counts, because a listening address can differ from the name by which peers reach the same socket.
+   */
   #differs(): boolean {
     const { said } = this.#settings.ownAddress;
     const configured = configuredAddress(this.#state);

@@ -15,9 +15,9 @@ import { Recognition, saysThatItHoldsNothing } from './recognition.ts';
 
 export interface BootstrappingSettings {
   readonly self: ReplicaId;
-  /** The operator's list; null: it was given none. */
+  /** The operator's bootstrap list, or null if none was given. */
   readonly listed: readonly BootstrapMember[] | null;
-  /** Of this replica. */
+  /** This replica's metadata. */
   readonly metadata: Metadata;
   readonly clock: Clock;
   readonly raft: RaftOptions;
@@ -26,17 +26,18 @@ export interface BootstrappingSettings {
 
 export interface BootstrappingActions {
   send(to: Envelope['to'], message: Message): void;
-  /** It belongs to no cluster, and means to belong to a new one. */
+  /** Whether this replica belongs to no cluster and may become a member of a new one. */
   mayTakePart(): boolean;
   found(configuration: Configuration): void;
-  /** Whom it waits for, and why, may have changed. */
+  /** Called when the members that bootstrap is waiting for, or the reasons, may have changed. */
   changed(): void;
 }
 
 const LISTS_MAX = 32;
 
 /**
- * A replica's part in the founding of a cluster, as the first of its list or as one that the first asks.
+ * A replica's part in bootstrapping a cluster. The first member of the bootstrap list coordinates, and the
+ * others answer its queries.
  */
 export class Bootstrapping {
   readonly #settings: BootstrappingSettings;
@@ -52,7 +53,10 @@ export class Bootstrapping {
     this.#recognition = new Recognition(settings.transport, settings.clock, settings.raft);
   }
 
-  /** null unless this replica waits for a cluster to be founded, and knows what keeps it from being so. */
+  /**
+   * The reasons why bootstrap is blocked, or null if this replica is not waiting for bootstrap or knows of no
+   * reason.
+   */
   get waiting(): BootstrapWaiting | null {
     const { listed } = this.#settings;
     if (this.#isOver || listed === null) return null;
@@ -71,7 +75,7 @@ export class Bootstrapping {
     return this.#founding !== null;
   }
 
-  /** The first of the list founds. */
+  /** Starts coordinating the bootstrap if this replica is the first in the list. */
   start(): void {
     const { self, listed, metadata, clock } = this.#settings;
     if (listed === null || listed[0]?.id !== self.id) return;
@@ -79,7 +83,7 @@ export class Bootstrapping {
       send: (to, message) => this.#actions.send({ id: to, incarnation: null }, message),
       found: (configuration) => this.#actions.found(configuration),
       mayFound: () => this.#differing.length === 0 && this.#recognition.isUnknown(),
-      // To every release this says that the incarnation is to be given up.
+      // Every release takes this answer as an instruction to give up its incarnation.
       release: (who) =>
         this.#actions.send(who, {
           kind: 'JoinAnswer',
@@ -92,7 +96,7 @@ export class Bootstrapping {
     this.#founding.start();
   }
 
-  /** It belongs to a cluster, or its boot has ended. */
+  /** Called when the replica has joined a cluster or its storage is being closed. */
   stop(): void {
     this.#isOver = true;
     this.#founding?.stop();
@@ -106,9 +110,11 @@ export class Bootstrapping {
     const differs = !this.#isOver && listed !== null && !sameList(listed, members);
     if (differs) this.#noteList({ id: from.id, members });
     else this.#forgetList(from.id);
-    // One that founds a cluster itself is not free for another: two lists with different heads wait.
+    // A replica that coordinates a bootstrap is not available for another. Two lists with different first
+    // members therefore both wait.
     const isFree = this.#actions.mayTakePart() && this.#founding === null;
-    // It is asked again, and answers once it is known to nobody.
+    // The coordinator repeats its query. This replica responds once it is sure that no existing cluster lists
+    // it.
     if (isFree && !differs && !this.#recognition.isUnknown()) return;
     if (isFree) this.#describeItself(from, members);
     this.#actions.send(from, {
@@ -118,7 +124,10 @@ export class Bootstrapping {
     });
   }
 
-  /** An answer has no room for it, and a founder of an earlier release passes this over. */
+  /**
+   * Sends this replica's metadata in a `JoinRequest`, because `BootstrapAnswer` has no field for it. A
+   * coordinator of an earlier release ignores the request.
+   */
   #describeItself(founder: ReplicaId, listed: readonly BootstrapMember[]): void {
     const { self, metadata } = this.#settings;
     const address = listed.find(({ id }) => id === self.id)?.address;
@@ -133,7 +142,7 @@ export class Bootstrapping {
     this.#founding?.onAnswer(envelope, answer);
   }
 
-  /** Something that somebody said who may belong to a cluster. */
+  /** Inspects a message whose sender may belong to an existing cluster. */
   hear(envelope: Envelope): void {
     if (this.#isOver) return;
     this.#recognition.hear(envelope);

@@ -1,26 +1,28 @@
 import type { BootstrapWaiting } from './founding.ts';
 
-/** What keeps a cluster from being founded, and what to do about it; for an operator. */
+/** Returns a message for the operator that explains what blocks the bootstrap and what to do about it. */
 export function describeWaiting({ knownBy = [], differing, unanswered, notEmpty }: BootstrapWaiting): string {
   const [known] = knownBy;
   if (known !== undefined) {
     return (
-      `no cluster is founded: this replica holds nothing, and is known to ${namesOf(knownBy)} of cluster ${known.clusterId}. ` +
-      'It asks to be let in there once it is told where they are; `join` with their addresses says so at once. ' +
-      'For a new cluster, stop them first, then restart this replica; a server of theirs can be part of it only with an ' +
+      `cluster not bootstrapped: this replica has no data, but is known to ${namesOf(knownBy)} of the existing cluster ${known.clusterId}. ` +
+      'It will ask to join that cluster once it learns their addresses; set `join` to those addresses to do so immediately. ' +
+      'To create a new cluster instead, stop those servers first, then restart this replica; they can take part in it only with an ' +
       'empty storage'
     );
   }
   if (differing.length > 0) {
-    return `no cluster is founded: ${namesOf(differing)} and this replica were given lists that differ`;
+    return `cluster not bootstrapped: ${namesOf(differing)} and this replica were given different bootstrap lists`;
   }
   const waits = [
-    ...(unanswered.length === 0 ? [] : [`${unanswered.join(', ')} did not answer yet`]),
-    ...(notEmpty.length === 0 ? [] : [`${notEmpty.join(', ')} belong to a cluster, or are to join one`]),
+    ...(unanswered.length === 0 ? [] : [`no response yet from ${unanswered.join(', ')}`]),
+    ...(notEmpty.length === 0
+      ? []
+      : [`${notEmpty.join(', ')} already belong to a cluster, or are configured to join one`]),
   ];
   return waits.length > 0
-    ? `no cluster is founded yet: ${waits.join('; ')}`
-    : 'no cluster is founded yet: this replica listens first whether one knows it';
+    ? `cluster not bootstrapped yet: ${waits.join('; ')}`
+    : 'cluster not bootstrapped yet: this replica is first waiting to see whether an existing cluster already lists it as a member';
 }
 
 const namesOf = (some: readonly { readonly id: string }[]): string => some.map(({ id }) => id).join(', ');

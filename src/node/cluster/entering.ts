@@ -31,7 +31,10 @@ import { OwnMetadata } from './own-metadata.ts';
 export interface EnteringSettings {
   readonly group: GroupId;
   readonly bootstrap: readonly BootstrapMember[] | null;
-  /** Seeds of a cluster that is there already; null: it founds one, or is invited. */
+  /**
+   * Seed addresses of an existing cluster. If null, this replica bootstraps a cluster or waits to be
+   * contacted by one.
+   */
   readonly join: readonly BootstrapMember[] | null;
   readonly ownAddress: OwnAddress;
   readonly metadata: Metadata;
@@ -41,7 +44,7 @@ export interface EnteringSettings {
   readonly random: Random;
 }
 
-/** What the replica's loop does for it. */
+/** The callbacks that the replica's event loop provides to `ClusterStartup`. */
 export interface EnteringActions {
   input(give: (now: number) => void): void;
   send(envelope: Envelope): void;
@@ -50,14 +53,17 @@ export interface EnteringActions {
   retired(): void;
   bootWentBack(): void;
   removed(): void;
-  /** This storage began anew, and the replica is not let in again yet. Once. */
+  /** Called once if the previous storage was quarantined and the replica has not been readmitted yet. */
   putAside(aside: PutAside): void;
-  /** At the end of this turn the loop looks at everything: there is somebody else to reach, or something to tell. */
+  /**
+   * Schedules a pass of the replica's loop at the end of this event-loop turn, because there is a new peer to
+   * contact or an event to emit.
+   */
   wake(): void;
   storageFailed(error: unknown): void;
 }
 
-/** Who speaks to this replica of a group that it does not serve. */
+/** A peer (`by`) that sent this replica a message for a group (`name`) that it does not serve. */
 export interface OtherGroup {
   readonly by: NodeId;
   readonly name: GroupId;
@@ -71,9 +77,10 @@ export interface EnteringAnswer {
 const CONTACTS_MAX = 32;
 
 /**
- * How a replica comes into a cluster: it founds one, as the first of its list, adopts the one that invites
- * it, or asks to be let in. It founds or adopts at most once, and from the moment it begins to, it tells
- * nobody any more that it is empty: otherwise two founders could each count the other as theirs.
+ * Gets a replica into a cluster in one of three ways: it bootstraps one as the first member of its list,
+ * adopts the cluster that contacts it, or asks to join. The replica bootstraps or adopts at most once. From
+ * the moment it starts to, it no longer reports itself as empty; otherwise two bootstrapping nodes could each
+ * count the other as a member.
  */
 export class Entering {
   readonly #boot: Boot;
@@ -86,8 +93,9 @@ export class Entering {
   #answer: EnteringAnswer | null = null;
   #told = '';
   /**
-   * Who said where it is, and is to be answered though no configuration here has it there: a founder that asks, by its own
-   * list, until the first configuration; from then on the leader.
+   * Peers that sent their own address and must get responses there, although no local configuration lists
+   * that address. Before the first configuration these are bootstrap coordinators, at the addresses in their
+   * own lists. After that, only the leader is kept.
    */
   #contacts: readonly Peer[] = [];
   #hints: readonly Peer[] = [];
@@ -146,45 +154,52 @@ export class Entering {
     });
   }
 
-  /** null unless this replica waits for a cluster to be founded, and knows what keeps it from being so. */
+  /**
+   * The reasons why bootstrap is blocked, or null if this replica is not waiting for bootstrap or knows of no
+   * reason.
+   */
   get waiting(): BootstrapWaiting | null {
     return this.#bootstrapping.waiting;
   }
 
-  /** What a leader said last to this replica, which asked to be let in; null: nothing yet. */
+  /** A leader's latest answer to this replica's join request, or null if there has been none. */
   get answer(): EnteringAnswer | null {
     return this.#answer;
   }
 
-  /** The last one that it heard; null: none. */
+  /** The latest peer that sent a message for another group, or null if there is none. */
   get otherGroup(): OtherGroup | null {
     return this.#otherGroup;
   }
 
-  /** For how long it has known the id of a cluster, and held nothing of it; 0 where that is not so. */
+  /** How long this replica has had a cluster id but an empty log, or 0 if that is not the case. */
   get invitedForMs(): number {
     return this.#invitedAt === null ? 0 : this.#settings.clock.now() - this.#invitedAt;
   }
 
-  /** Whom else it has to reach; the same list until it changes. */
+  /**
+   * The peers that this replica must reach besides the configured members. The same array is returned until
+   * the list changes.
+   */
   get hints(): readonly Peer[] {
     return this.#hints;
   }
 
   start(): void {
     this.#joining.look();
-    // The id of a cluster may be durable without its first entry.
+    // The cluster id may be durable although the first entry is not.
     const mayFound = this.#settings.join === null && !this.#isReplacement() && this.#logIsEmpty();
-    // Whoever was invited needs the others' word that nothing came of that cluster, and alone it has nobody to give it.
+    // A replica that adopted a cluster's id needs the other members to confirm that the cluster never got
+    // started. If it is alone in the list, there are none to ask.
     const isSure = !this.#wasInvited() || (this.#settings.bootstrap ?? []).length > 1;
     if (mayFound && isSure) this.#bootstrapping.start();
     else if (!this.#belongsNowhere()) this.#bootstrapping.stop();
   }
 
-  /** Called after every drain. */
+  /** Advances bootstrap, joining and announcements. Called after every drain of the core's effects. */
   look(): void {
     if (!this.#putAsideTold) this.#tellPutAside();
-    // Let in after all, with the id of the cluster from before it was restarted.
+    // The replica was admitted after all, to the cluster whose id it had stored before the restart.
     if (this.#bootstrapping.isFounding && !this.#logIsEmpty()) this.#bootstrapping.stop();
     this.#noteInvitation();
     this.#tellIfChanged();
@@ -194,7 +209,10 @@ export class Entering {
     this.#ownMetadata.look();
   }
 
-  /** The boot has ended: what was begun comes to nothing here, and goes on after the next open. */
+  /**
+   * Stops all activity when the storage closes. Unfinished steps are abandoned and resume after the next
+   * open.
+   */
   stop(): void {
     this.#stopped = true;
     this.#bootstrapping.stop();
@@ -203,7 +221,10 @@ export class Entering {
     this.#ownMetadata.stop();
   }
 
-  /** @returns whether the envelope was about entering a cluster, and is done with. */
+  /**
+   * @returns True if the envelope concerned bootstrap or joining and has been handled, so the core must not
+   *   see it.
+   */
   receive(envelope: Envelope): boolean {
     const { message, from, group } = envelope;
     if (group !== this.#settings.group) this.#otherGroup = { by: from.id, name: group };
@@ -250,19 +271,21 @@ export class Entering {
     this.#bootstrapping.onQuery(envelope, query);
   }
 
-  /** @returns whether it was no request for the core to decide about. */
+  /** @returns True if the request was handled here, false if the core must decide on it. */
   #onJoinRequest(envelope: Envelope, { address, lastLogIndex }: JoinRequest): boolean {
     const { from, clusterId } = envelope;
     const { state } = this.#boot.core;
     const contact: Peer = { id: from.id, incarnation: from.incarnation, address };
     if (state.clusterId === null || this.#logIsEmpty()) {
-      // Whoever holds nothing lets nobody in, and asks those who know it to be let in itself.
+      // A replica without data admits no other node. Instead it asks to join the cluster of a sender that has
+      // data.
       this.#bootstrapping.hear(envelope);
       if (clusterId !== null && lastLogIndex > 0) this.#joining.meet(contact);
       return true;
     }
-    // The leader that is followed says where it is, since it is not answered. Only that very run of it is believed: whoever
-    // else speaks in a member's name may be a copy of it, and a copy that is answered could win votes.
+    // The current leader announces its address when it gets no responses. Only the known boot of that leader
+    // is trusted: any other sender with a member's identity may be a copy, and a copy that gets responses
+    // could win votes.
     const isLeader = state.leader !== null && sameMember(state.leader, from) && clusterId === state.clusterId;
     if (!isLeader || bootOf(state, from) !== from.boot) return false;
     this.#noteContact(contact);
@@ -270,28 +293,35 @@ export class Entering {
   }
 
   /**
-   * It began in the place of a member whose promises were lost, and what that one had acknowledged is on the disks of
-   * others, or put aside. Were it to found a cluster, or be one of the empty members that somebody founds one with, a
-   * cluster of which every member was struck at once would come up again without anything in it.
+   * Whether this replica replaces a member whose durable state was lost. The entries that the member
+   * acknowledged are now only on other disks or in quarantine. A replacement must neither bootstrap a cluster
+   * nor count as an empty member in a bootstrap. Otherwise a cluster whose members were all damaged at once
+   * would come back up empty.
    */
   #isReplacement(): boolean {
     return this.#boot.instance.identity.putAside !== undefined;
   }
 
-  /** It adopted the id of a cluster that another founded, or that this one did in the first release. */
+  /**
+   * Whether the stored cluster id was created by another node, or by this one under the first release, whose
+   * ids do not identify their creator.
+   */
   #wasInvited(): boolean {
     const { clusterId, self } = this.#boot.core.state;
     return clusterId !== null && !isFoundedBy(self.incarnation, clusterId);
   }
 
-  /** One that was told to join waits for a cluster that is there already: so its operator means it. */
+  /**
+   * Whether this replica may take part in a bootstrap. One that was configured with `join` never does,
+   * because the operator wants it to wait for an existing cluster.
+   */
   #mayTakePart(): boolean {
     return this.#settings.join === null && !this.#isReplacement() && !this.#begun && this.#belongsNowhere();
   }
 
   /**
-   * Only somebody whose configuration lists this very incarnation can name it in a message of Raft's; so it
-   * may be believed.
+   * Whether the envelope shows that a cluster lists this replica. Only a sender whose configuration has this
+   * exact incarnation can address a Raft message to it, so such a message can be trusted.
    */
   #isInvitation(envelope: Envelope): boolean {
     return (
@@ -305,14 +335,15 @@ export class Entering {
     this.#begun = true;
     this.#bootstrapping.stop();
     if (this.#wasInvited()) {
-      // Under that id there may be a cluster after all: it founds as another server, which has never heard of it.
+      // A cluster may exist under the adopted id after all. The replica therefore takes a new incarnation,
+      // which has no cluster id, and bootstraps as that server.
       this.#actions.bootWentBack();
       return;
     }
     const { core, instance } = this.#boot;
     const known = core.state.clusterId;
     const clusterId = known ?? newClusterId(this.#boot.self.incarnation, this.#settings.random);
-    // The cluster id first: entry 1 without it would be an entry of no cluster.
+    // Persist the cluster id first, because without it entry 1 would belong to no cluster.
     const adopted = known === null ? instance.adoptCluster(clusterId) : Promise.resolve();
     this.#enter(adopted, clusterId, (now) => {
       core.adoptCluster(now, clusterId);
@@ -320,7 +351,10 @@ export class Entering {
     });
   }
 
-  /** Messages that arrive before the cluster id is durable are lost; Raft sends them again. */
+  /**
+   * Stores the id of the cluster that contacted this replica. Messages that arrive before the id is durable
+   * are dropped, and Raft resends them.
+   */
   #adopt(clusterId: ClusterId): void {
     if (this.#begun) return;
     this.#begun = true;
@@ -374,7 +408,10 @@ export class Entering {
     this.#actions.wake();
   }
 
-  /** Only from the loop: it first runs when whoever opened this replica can listen. */
+  /**
+   * Reports the bootstrap's waiting state if it has changed. Call this only from the replica's loop, which
+   * first runs after the caller of `open` could attach listeners.
+   */
   #tellIfChanged(): void {
     const { waiting } = this;
     const text = waiting === null ? '' : JSON.stringify(waiting);

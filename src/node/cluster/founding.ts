@@ -6,22 +6,28 @@ import type { BootstrapAnswer, BootstrapMember, Envelope, Message } from '../../
 import type { KnownBy } from './recognition.ts';
 
 const ASK_EVERY_MS = 200;
-/** Whoever holds nothing of its cluster asks several times in this time to be let in. */
+/**
+ * How long a member's report of an empty log stays valid. A member with a cluster id and an empty log sends
+ * several join requests in this time.
+ */
 const HOLLOW_FOR_MS = 1_000;
 
-/** What keeps a cluster from being founded. */
+/** The reasons why a cluster cannot be bootstrapped yet. */
 export interface BootstrapWaiting {
-  /** Members that have not answered. Empty where another replica founds. */
+  /** The members that have not responded. Empty if another replica coordinates the bootstrap. */
   readonly unanswered: readonly NodeId[];
-  /** Members that are part of something already, or were told to join something. */
+  /** The members that already belong to a cluster or are configured to join one. */
   readonly notEmpty: readonly NodeId[];
-  /** This replica's own list. */
+  /** This replica's own bootstrap list. */
   readonly members: readonly BootstrapMember[];
-  /** Who was given another list, and which. Nothing is founded before all lists are the same. */
+  /**
+   * The members that were given a different bootstrap list, with that list. Bootstrap waits until all lists
+   * are the same.
+   */
   readonly differing: readonly DifferingList[];
   /**
-   * Members of a cluster that is there already and counts on a server of this id: this replica lost its disk, and asks to be
-   * let in there. Absent: nobody knows it.
+   * Members of an existing cluster that lists a server with this replica's id. This means that the replica
+   * lost its disk, so it asks to join that cluster. Absent if no cluster is known to list it.
    */
   readonly knownBy?: readonly KnownBy[];
 }
@@ -31,7 +37,7 @@ export interface DifferingList {
   readonly members: readonly BootstrapMember[];
 }
 
-/** The same members at the same addresses in the same order. */
+/** Whether both lists have the same members at the same addresses in the same order. */
 export function sameList(a: readonly BootstrapMember[], b: readonly BootstrapMember[]): boolean {
   return (
     a.length === b.length &&
@@ -40,28 +46,30 @@ export function sameList(a: readonly BootstrapMember[], b: readonly BootstrapMem
 }
 
 /**
- * The first listed member asks all the others until *every one* has answered that it is empty and was given
- * the same list, and only then founds the cluster. A majority would not do: a member that does not answer may
- * hold the cluster that this (emptied) disk once belonged to, and two clusters would run under one set of
- * flags. Nor would lists that differ: each of two founders could count the others as its own. And since others may have
- * joined whom no list names, it first listens whether anybody knows it (recognition.ts).
+ * Bootstraps a cluster on the first member of the bootstrap list. The coordinator queries the others until
+ * *every one* has answered that it is empty and has the same list, and only then creates the cluster. A
+ * majority is not enough: a member that does not respond may hold the cluster to which this (wiped) disk once
+ * belonged, and two clusters would run under the same options. The lists must match, or two coordinators
+ * could each count the same members. Because nodes that no list names may have joined since, the coordinator
+ * also waits to see whether an existing cluster lists it (`ExistingClusterDetector`).
  *
- * A founder may lose its disk while the others have adopted its cluster's id and hold nothing yet. That cluster never came to
- * be: what it commits is held by a majority of the list, so by somebody besides the founder. When every other either is
- * empty or says that it holds nothing, those that adopted the id are released from it. Each becomes another server, which
- * may be founded with. Nothing can be committed in the lost cluster ever after, even if its founder's disk is found again: the
- * pairs that its only configuration lists never speak any more.
+ * A coordinator can lose its disk after the others have adopted its cluster id but before they have any
+ * entries. That cluster has committed nothing, because a committed entry is on a majority of the list and so
+ * on some member other than the coordinator. Once every other member is empty or reports an empty log, those
+ * that adopted the id are released from it. Each takes a new incarnation and can take part in a new
+ * bootstrap. The lost cluster can never commit anything afterwards, even if the coordinator's disk turns up
+ * again, because the member identities in its only configuration never send another message.
  */
 export class Founding {
   readonly #members: readonly BootstrapMember[];
   readonly #self: ReplicaId & { readonly metadata: Metadata };
-  /** What the others said of themselves, by their incarnations. */
+  /** The metadata that the other members sent, keyed by incarnation. */
   readonly #metadata = new Map<Incarnation, Metadata>();
   readonly #clock: Clock;
   readonly #actions: FoundingActions;
   readonly #empty = new Map<NodeId, Incarnation>();
   readonly #notEmpty = new Set<NodeId>();
-  /** When each said last that it belongs to a cluster and holds nothing of it. */
+  /** The time at which each member last reported that it has a cluster id but an empty log. */
   readonly #hollowAt = new Map<NodeId, number>();
   #timer: TimerHandle | null = null;
 
@@ -101,7 +109,10 @@ export class Founding {
     if (this.#foundIfAllAgree()) this.stop();
   }
 
-  /** It comes just before the answer. One that is lost is made up for once there is a leader (own-metadata.ts). */
+  /**
+   * Records a member's metadata, which arrives just before its `BootstrapAnswer`. If the message is lost,
+   * `MetadataAnnouncer` supplies the metadata once there is a leader.
+   */
   onDescribed({ from, message }: Envelope): void {
     if (message.kind !== 'JoinRequest' || !this.#others().some(({ id }) => id === from.id)) return;
     this.#metadata.set(from.incarnation, message.metadata);
@@ -116,7 +127,10 @@ export class Founding {
     if (others.some(({ id }) => id === who.id) && others.every(holdsNothing)) this.#actions.release(who);
   }
 
-  /** Who has not answered, or not that it is empty, or has another list. */
+  /**
+   * Returns the members that have not responded and those that responded that they are not empty. A member
+   * with a different list counts as having responded.
+   */
   waitingFor(differing: readonly DifferingList[]): Pick<BootstrapWaiting, 'unanswered' | 'notEmpty'> {
     const others = this.#others().map(({ id }) => id);
     const answered = (id: NodeId): boolean =>
@@ -149,10 +163,13 @@ export class Founding {
 export interface FoundingActions {
   send(to: NodeId, message: Message): void;
   found(configuration: Configuration): void;
-  /** False while somebody has another list, and unless nobody out of a cluster knows this replica. */
+  /**
+   * False while any member has a different list, and until it is certain that no existing cluster lists this
+   * replica.
+   */
   mayFound(): boolean;
-  /** It is to forget the cluster of which it holds nothing. */
+  /** Instructs a replica with an empty log to give up the cluster id that it adopted. */
   release(who: ReplicaId): void;
-  /** What is waited for may have changed. */
+  /** Called when the reasons for waiting may have changed. */
   changed(): void;
 }

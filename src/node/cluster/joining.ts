@@ -8,7 +8,10 @@ import type { RaftState } from '../../raft/state.ts';
 import type { Peer } from '../../transport/contract.ts';
 
 const ASK_EVERY_MS = 300;
-/** In longest election timeouts: so long without a leader is no election any more. */
+/**
+ * The time without a leader, in maximum election timeouts, after which an election is no longer a likely
+ * explanation.
+ */
 const LEADERLESS_AFTER = 2;
 const TARGETS_MAX = 32;
 const nobody: readonly Peer[] = [];
@@ -16,41 +19,52 @@ const nobody: readonly Peer[] = [];
 export interface JoiningSettings {
   readonly clock: Clock;
   readonly metadata: Metadata;
-  /** Whom to ask besides the members this replica knows of. */
+  /** The nodes to send join requests to, besides the members that this replica knows of. */
   readonly seeds: readonly BootstrapMember[];
-  /** Where others reach this replica; null: nobody can be told. Called once the transport is open. */
+  /**
+   * Returns the address at which peers reach this replica, or null if it has none to advertise. Called only
+   * once the transport is open.
+   */
   address(): string | null;
 }
 
 export interface JoiningActions {
   send(to: string, message: JoinRequest): void;
   answered(from: string, answer: JoinAnswer): void;
-  /** This incarnation never comes back. */
+  /** Called when the cluster has retired this incarnation, which can never rejoin. */
   retired(): void;
-  /** This incarnation was copied or rolled back: the storage has to forget it. */
+  /**
+   * Called when this incarnation was copied or rolled back. The storage must be wiped and take a new
+   * incarnation.
+   */
   bootWentBack(): void;
-  /** It was a member, and is none any more. */
+  /** Called when this replica learns that it has been removed from the cluster. */
   removed(): void;
-  /** There is somebody else to be reached. */
+  /** Called when the list of peers to contact has changed. */
   hintsChanged(): void;
 }
 
 /**
- * Asks to be let in: a replica that holds nothing, and one that hears no leader for long, because it was
- * removed, has moved, or is not the run of its pair that the others know. It asks everybody it knows of,
- * and whom they name as leader, until it hears a leader that its own log lists; what comes of it is the
- * leader's to decide.
+ * Sends join requests for a replica that has no data, or that has had no leader for a long time because it
+ * was removed, has moved, or is not the boot of its identity that the others know. The requests go to every
+ * known node and to the node that they name as leader, until the replica has contact with a leader that its
+ * own log lists. The leader decides the outcome.
  */
 export class Joining {
   readonly #state: RaftState;
   readonly #settings: JoiningSettings;
   readonly #actions: JoiningActions;
   #timer: TimerHandle | null = null;
-  /** Since when no leader is heard whom it could answer, counted anew in the cluster that it was invited to. */
+  /**
+   * The time since which this replica has had no leader that it can respond to. It is reset when the replica
+   * adopts a cluster id.
+   */
   #since: number | null = null;
   #clusterId: ClusterId | null = null;
   #asking = false;
-  /** Members of a cluster that know this replica, though it was not told of them. */
+  /**
+   * Cluster members that contacted this replica although its seed list does not have them at that address.
+   */
   #met: readonly BootstrapMember[] = [];
   #leader: BootstrapMember | null = null;
   #hints: readonly Peer[] = nobody;
@@ -62,12 +76,15 @@ export class Joining {
     this.#actions = actions;
   }
 
-  /** Addresses of whom to ask, beyond those in the configuration; the same list until it changes. */
+  /**
+   * The addresses to send join requests to, besides those in the configuration. The same array is returned
+   * until the list changes.
+   */
   get hints(): readonly Peer[] {
     return this.#hints;
   }
 
-  /** Called after every drain: begins to ask where there is reason to, and ends it where there is none. */
+  /** Starts or stops sending join requests as needed. Called after every drain of the core's effects. */
   look(): void {
     const dueAt = this.#dueAt();
     if (dueAt === null) {
@@ -84,7 +101,10 @@ export class Joining {
     this.#end();
   }
 
-  /** Somebody of a cluster counts on this replica, which holds nothing: there it has to be let in. */
+  /**
+   * Adds a node to send join requests to. Called when a cluster member contacts this replica while it has no
+   * data.
+   */
   meet({ id, address }: BootstrapMember): void {
     const known = this.#seeds().find((one) => one.id === id);
     if (known?.address === address) return;
@@ -92,14 +112,18 @@ export class Joining {
     this.#setHints();
   }
 
-  /** The answer is for one run of this very pair: another one's is no news. */
+  /**
+   * Handles the answer to a join request. An answer for another id, incarnation or boot number is ignored.
+   */
   onAnswer(envelope: Envelope, message: JoinAnswer): void {
     const { self } = this.#state;
     if (envelope.to.incarnation !== self.incarnation || message.boot !== self.boot) return;
     if (this.#stopped || envelope.to.id !== self.id) return;
-    // Nobody asked for this one: it is a leader's answer to heartbeat answers, and that leader is well heard.
+    // Without a pending request only `boot-went-back` is accepted. A leader sends it unprompted in reply to a
+    // heartbeat response, when this replica has no reason to ask.
     if (!this.#asking && message.answer !== 'boot-went-back') return;
-    // A founder releases those that hold nothing from a cluster that never came to be (founding.ts), and nobody else.
+    // A bootstrap coordinator, which has no cluster id, may release only replicas with an empty log from a
+    // cluster that never started (see `BootstrapCoordinator`).
     if (message.answer === 'boot-went-back' && envelope.clusterId === null && !holdsNothing(this.#state))
       return;
     this.#actions.answered(envelope.from.id, message);
@@ -114,7 +138,7 @@ export class Joining {
     else if (message.answer === 'waiting-for-operator' && isOut(this.#state)) this.#actions.removed();
   }
 
-  /** When to ask next; null for not at all. */
+  /** Returns the time at which to send the next join request, or null if none is needed. */
   #dueAt(): number | null {
     const state = this.#state;
     if (this.#stopped || state.removed || leaderIsListed(state) || this.#settings.address() === null) {
@@ -125,13 +149,16 @@ export class Joining {
     this.#clusterId = state.clusterId;
     if (holdsNothing(state)) {
       if (this.#seeds().length === 0) return null;
-      // Once invited it is known to whoever is about to lead: while a cluster is founded nobody has to ask.
+      // A replica that has adopted a cluster id is already known to the future leader, so it need not ask
+      // while the cluster is bootstrapping.
       if (state.clusterId === null) return this.#since + ASK_EVERY_MS;
     }
-    // A leader that came after this log ends: its address has to be learnt before it can be answered.
+    // The leader joined after the end of this log, so its address must be learned before it can get a
+    // response.
     if (state.leader !== null) return this.#since + ASK_EVERY_MS;
     if (selfIsSoleVoter(state)) return null;
-    // One that seems to be removed is told whether it is, and has no election to wait for.
+    // A replica that appears to be removed asks for confirmation at once, because it has no election to wait
+    // for.
     const seemsRemoved = state.wasMember && !isMember(currentConfiguration(state), state.self);
     return this.#since + (seemsRemoved ? 0 : LEADERLESS_AFTER * state.options.electionTimeoutMaxMs);
   }
@@ -175,7 +202,8 @@ export class Joining {
     this.#timer = null;
     if (!this.#asking && this.#hints === nobody) return;
     this.#asking = false;
-    // Until a configuration tells addresses, the leader that sends it can be answered at these alone.
+    // Keep the hints until a configuration supplies addresses. They are the only way to respond to the leader
+    // that sends it.
     if (!this.#stopped && currentConfiguration(this.#state).voters.length === 0) return;
     this.#leader = null;
     this.#hints = nobody;
@@ -183,7 +211,8 @@ export class Joining {
   }
 
   #setHints(): void {
-    // The configuration knows better than a seed where somebody is, but not than the leader's answer.
+    // An address in the configuration overrides a seed's, and the leader's address from a join answer
+    // overrides both.
     const known = members(currentConfiguration(this.#state));
     const seeds = this.#seeds().map((seed) => known.find(({ id }) => id === seed.id) ?? seed);
     const asked = this.#leader === null ? seeds : [this.#leader, ...seeds];
@@ -203,8 +232,8 @@ function holdsNothing({ log }: RaftState): boolean {
 }
 
 /**
- * Whether a leader that has no place for this replica means that it was removed. Not for one that was never a member; nor
- * while another leader is heard: then it was added again, and the answer came late.
+ * Whether a `waiting-for-operator` answer means that this replica was removed. It does not if the replica was
+ * never a member, or if it now has a leader: then it was added again and the answer is stale.
  */
 function isOut({ wasMember, leader }: RaftState): boolean {
   return wasMember && leader === null;

@@ -16,20 +16,24 @@ export interface OwnAddressSettings {
 }
 
 /**
- * Where others reach this replica: where its operator says, or else where its transport listens. One that listens on every
- * interface, the usual thing in a container, listens at no place that others could be sent to: each of them would find
- * itself there. Then it is the address by which the lists of this start have this replica, or the configuration.
+ * Determines the address at which peers reach this replica: the one that the operator specified, or else the
+ * one that the transport listens on. A wildcard listening address, which is usual in containers, cannot be
+ * advertised, because each peer would connect to itself. In that case the address comes from the bootstrap or
+ * join list, or else from the configuration.
  */
 export class OwnAddress {
   readonly #settings: OwnAddressSettings;
-  /** Where the configuration has it and it is found, though this start says another place. */
+  /**
+   * The address in the configuration, if a probe reached this replica there although the startup options give
+   * another.
+   */
   #confirmed: string | null = null;
 
   constructor(settings: OwnAddressSettings) {
     this.#settings = settings;
   }
 
-  /** What the operator says at this start; null: nothing. */
+  /** The address that the operator specified in the startup options, or null if there is none. */
   get said(): string | null {
     const { id, address, bootstrap, join, transport } = this.#settings;
     const isNowhere = transport.listensEverywhere === true && address === transport.address;
@@ -37,7 +41,7 @@ export class OwnAddress {
     return (bootstrap ?? join ?? []).find((one) => one.id === id)?.address ?? null;
   }
 
-  /** null: nobody can be told. */
+  /** Returns the address to advertise, or null if there is none. */
   in(state: RaftState): string | null {
     return this.#confirmed !== null && this.#confirmed === configuredAddress(state)
       ? this.#confirmed
@@ -45,8 +49,9 @@ export class OwnAddress {
   }
 
   /**
-   * Where the configuration has this replica, if this start says another place. Neither is newer by itself: an operator may have
-   * changed the configuration since the list was written, or the list since the configuration.
+   * Returns this replica's address in the configuration if it conflicts with the startup options and the
+   * transport can probe it, otherwise null. Either may be the newer one: an operator may have changed the
+   * configuration since the options were written, or the reverse.
    */
   disputed(state: RaftState): string | null {
     const configured = configuredAddress(state);
@@ -54,7 +59,10 @@ export class OwnAddress {
     return isSettled ? null : configured;
   }
 
-  /** So it looks for itself at both. The configuration is right unless more find it where this start says. */
+  /**
+   * Probes both the configured address and the one from the startup options. The configured address wins if
+   * it reaches this replica, unless the other is reachable more widely.
+   */
   async settle(state: RaftState): Promise<RightAddress> {
     const { transport } = this.#settings;
     const configured = configuredAddress(state);
@@ -74,18 +82,21 @@ export class OwnAddress {
   }
 }
 
-/** `given`: what this start says. */
+/** The address that a probe found to be correct. `given` is the one from the startup options. */
 export type RightAddress = 'configured' | 'given' | 'unknown';
 
-/** The fewest first. */
+/** The probe results, ordered from least to most widely reachable. */
 const finders: readonly FoundBy[] = ['nobody', 'this-machine', 'others'];
 
-/** Where the configuration has this replica; null: nowhere. */
+/** Returns this replica's address in the current configuration, or null if it is not listed. */
 export function configuredAddress(state: RaftState): string | null {
   return addressIn(currentConfiguration(state), state.self);
 }
 
-/** One that was removed is still where the configuration before had it, and has to ask whether it was. */
+/**
+ * Returns this replica's address in the latest configuration that lists it. A replica that appears to be
+ * removed is still at that address, and needs it to ask for confirmation.
+ */
 function lastAddress({ configurations, self }: RaftState): string | null {
   const addresses = configurations.map(({ configuration }) => addressIn(configuration, self));
   return addresses.findLast((address) => address !== null) ?? null;

@@ -2,12 +2,13 @@ import type { Random } from '../../doors/random.ts';
 import type { ClusterId, Incarnation } from '../../raft/identity.ts';
 
 /**
- * The id of a new cluster tells who founded it: its second half is its first, mixed with the founder's incarnation. A storage
- * holds nothing else that tells a founder, killed once the id was durable and before the first entry was, from a replica that
- * was killed while a cluster let it in. The one may found again under that id. The other would lead a second cluster under
- * the id of the first, and nobody could keep their logs apart.
+ * Creates a cluster id that identifies the node that bootstrapped it: the second half is the first half XORed
+ * with the creator's incarnation. Nothing else in the storage distinguishes a creator that was killed after
+ * persisting the id, but before the first entry, from a replica that was killed while being admitted. The
+ * creator may bootstrap again under that id. If the other replica did, it would lead a second cluster with
+ * the id of the first, and their logs could not be kept apart.
  *
- * Incarnations are random, so the ids of two founders are as unlike as if they were random as a whole.
+ * Incarnations are random, so ids from two creators are no more likely to collide than fully random ids.
  */
 export function newClusterId(founder: Incarnation, random: Random): ClusterId {
   const bytes = Buffer.from(random.bytes(2 * HALF_BYTES));
@@ -15,7 +16,10 @@ export function newClusterId(founder: Incarnation, random: Random): ClusterId {
   return bytes.toString('hex');
 }
 
-/** Never of what an earlier release founded: its ids are random as a whole. */
+/**
+ * Whether this incarnation created the cluster id. False for ids from earlier releases, which are fully
+ * random.
+ */
 export function isFoundedBy(founder: Incarnation, clusterId: ClusterId): boolean {
   const bytes = Buffer.from(clusterId, 'hex');
   return mix(bytes.subarray(0, HALF_BYTES), founder).equals(bytes.subarray(HALF_BYTES));

@@ -6,20 +6,21 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { JoinRequest } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 
-/** An earlier leader passes it over. */
+/** The interval between repeated announcements. A leader of an earlier release ignores them. */
 const TELL_AGAIN_MS = 10_000;
 
 export interface OwnMetadataActions {
   send(to: MemberId, message: JoinRequest): void;
-  /** This leader has none itself. */
+  /** Called when this replica is the leader and the configuration lacks its own metadata. */
   describe(): void;
 }
 
 /**
- * Sees to it that the configuration has what this replica was told to say of itself. Whoever founds a cluster hears it from all
- * (founding.ts); but an earlier release did not ask, and a restored cluster begins with ids and addresses alone. Then it is told to
- * the leader by the words of who asks to be let in, which every release understands. What the configuration has is never
- * overwritten: nothing tells whether it or this start is newer, and an operator can change it.
+ * Ensures that the configuration contains the metadata that this replica was started with. The bootstrap
+ * coordinator collects metadata from all members, but earlier releases did not, and a restored cluster starts
+ * with only ids and addresses. In those cases the replica sends its metadata to the leader in a
+ * `JoinRequest`, which every release understands. Existing metadata is never overwritten, because there is no
+ * way to know whether it or the startup options are newer, and an operator can change it.
  */
 export class OwnMetadata {
   readonly #state: RaftState;
@@ -27,7 +28,7 @@ export class OwnMetadata {
   readonly #metadata: Metadata;
   readonly #actions: OwnMetadataActions;
   #configuration: Configuration | null = null;
-  /** This replica as the configuration has it, if that lacks its metadata. */
+  /** This replica's record in the configuration if that record has no metadata, otherwise null. */
   #undescribed: Member | null = null;
   #timer: TimerHandle | null = null;
   #stopped = false;
@@ -40,7 +41,10 @@ export class OwnMetadata {
     this.#stopped = Object.keys(metadata).length === 0;
   }
 
-  /** Called after every drain. */
+  /**
+   * Schedules an announcement if the configuration lacks this replica's metadata. Called after every drain of
+   * the core's effects.
+   */
   look(): void {
     if (this.#stopped) return;
     const configuration = currentConfiguration(this.#state);
@@ -48,7 +52,8 @@ export class OwnMetadata {
       this.#configuration = configuration;
       const own = members(configuration).find((member) => sameMember(member, this.#state.self));
       this.#undescribed = own !== undefined && own.metadata === undefined ? own : null;
-      // One change at a time: of those who tell it together, all but one wait for the next.
+      // The leader makes one change at a time, so when several replicas announce together, all but one must
+      // retry. Each new configuration restarts the timer.
       this.#disarm();
     }
     if (this.#undescribed === null || this.#state.leader === null || this.#timer !== null) return;
@@ -75,7 +80,8 @@ export class OwnMetadata {
   #tell(): void {
     const { role, leader, log } = this.#state;
     if (this.#undescribed === null || leader === null) return;
-    // The address is the one that the configuration has: this is no news of a move.
+    // Send the address that is already in the configuration, so that the leader does not take the request for
+    // an address change.
     const { address } = this.#undescribed;
     const metadata = this.#metadata;
     if (role === 'leader') this.#actions.describe();

@@ -4,7 +4,7 @@ import type { Envelope, Message } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { Transport } from '../../transport/contract.ts';
 
-/** A member of a cluster that is there already, and that counts on a server of this replica's id. */
+/** A member of an existing cluster that lists a server with this replica's id. */
 export interface KnownBy {
   readonly id: NodeId;
   readonly clusterId: ClusterId;
@@ -12,7 +12,7 @@ export interface KnownBy {
 
 type Surroundings = Pick<Transport, 'callers' | 'callsAgainWithinMs'>;
 
-/** What only somebody says whose configuration lists the one it speaks to. */
+/** The kinds of message that a node sends only to members of its configuration. */
 const saidToMembers: readonly Message['kind'][] = [
   'RequestPreVote',
   'RequestVote',
@@ -22,19 +22,24 @@ const saidToMembers: readonly Message['kind'][] = [
   'TimeoutNow',
 ];
 
-/** A founder may have been killed when the id of its cluster was durable and the first entry was not: it asks again. */
+/**
+ * Whether the message shows that its sender has an empty log. A `BootstrapQuery` does: a coordinator that was
+ * killed after persisting the cluster id, but before the first entry, sends its queries again.
+ */
 export function saysThatItHoldsNothing(message: Message): boolean {
   return message.kind === 'BootstrapQuery' || (message.kind === 'JoinRequest' && message.lastLogIndex === 0);
 }
 
 /**
- * Whether a replica that holds nothing is known to a cluster. Its options cannot tell: those of the first start are those of
- * a restart on an emptied disk. But whoever lists its id goes on looking for it. So it listens for as long as a peer may take
- * to find it again, and founds nothing, nor lets itself be founded with, before that or once anybody knows it.
+ * Detects whether an existing cluster lists a replica that has no data. The options cannot reveal this,
+ * because a first start and a restart on a wiped disk use the same ones. However, any node that lists the
+ * replica's id keeps trying to connect to it. The replica therefore waits for as long as a peer can take to
+ * reconnect. It takes no part in a bootstrap before then, or once any cluster is known to list it.
  *
- * Whoever knew it once and is gone now may be about to come back with all that the cluster ever held: it is remembered for as
- * long as this process runs. One that only called is forgotten once its id is another server's, which belongs to no cluster: what
- * it held is gone, and if that was anything, it or its leader would have spoken to this replica within an election timeout.
+ * A peer that made contact and then disappeared may come back with all of the cluster's data, so it is
+ * remembered for as long as this process runs. A peer that only connected, and sent no message, is dropped
+ * once another server without a cluster has taken its id. That peer's data is gone, and if it had any, it or
+ * its leader would have sent this replica a message within an election timeout.
  */
 export class Recognition {
   readonly #transport: Surroundings;
@@ -46,17 +51,23 @@ export class Recognition {
   constructor(transport: Surroundings, clock: Clock, { electionTimeoutMaxMs }: RaftOptions) {
     this.#transport = transport;
     this.#clock = clock;
-    // Where calls are not seen, messages tell: who has no leader campaigns within this time, and a leader speaks more often.
+    // If the transport does not report incoming connections, wait for messages instead. A node without a
+    // leader campaigns within this time, and a leader sends more often.
     const speaksWithinMs = transport.callers === undefined ? 2 * electionTimeoutMaxMs : 0;
     this.#until = clock.now() + (transport.callsAgainWithinMs ?? 0) + speaksWithinMs;
   }
 
-  /** As of the last look. */
+  /**
+   * The cluster members found so far that list this replica. Incoming connections count as of the last
+   * `isUnknown()` call.
+   */
   get knownBy(): readonly KnownBy[] {
     return [...this.#known].map(([id, { clusterId }]) => ({ id, clusterId }));
   }
 
-  /** Whether nobody knows it, and whoever does has had time to show it. */
+  /**
+   * Whether no cluster is known to list this replica, and any cluster that does has had time to make contact.
+   */
   isUnknown(): boolean {
     for (const caller of this.#transport.callers?.() ?? []) {
       if (caller.clusterId === null) this.#forgetCaller(caller);
@@ -65,7 +76,10 @@ export class Recognition {
     return this.#known.size === 0 && this.#clock.now() >= this.#until;
   }
 
-  /** Whoever belongs to a cluster and holds nothing of it knows this replica by its operator's list alone. */
+  /**
+   * Records what a message reveals about its sender. A sender with a cluster id but an empty log does not
+   * count, because it knows this replica only from its operator's list.
+   */
   hear({ from, clusterId, message }: Envelope): void {
     if (clusterId === null) this.#forgetCaller(from);
     else if (saysThatItHoldsNothing(message)) {
@@ -93,6 +107,9 @@ export class Recognition {
 interface Acquaintance {
   readonly clusterId: ClusterId;
   readonly member: ReplicaId;
-  /** As only a member does; else it called, and that may have been all. */
+  /**
+   * True if the peer sent a message that only a cluster member sends. False if it has only opened a
+   * connection.
+   */
   readonly hasSpoken: boolean;
 }

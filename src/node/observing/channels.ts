@@ -4,30 +4,30 @@ import type { Index, Term } from '../../raft/log/entry.ts';
 import type { ReadConsistency } from '../requests/read-options.ts';
 import type { RaftNodeEvents } from './events.ts';
 
-/** Which node a message on a channel is about. */
+/** Identifies the node that published a message on a diagnostics channel. */
 export interface NodeMessage {
   readonly id: NodeId;
   readonly group: GroupId;
 }
 
 /**
- * `tracing:kontiki:propose:*`, from the call of `propose` to its outcome, and `kontiki:append`: one object for each
- * proposal, the same at every stage.
+ * The message on `tracing:kontiki:propose:*`, which spans a `propose` call until its outcome, and on
+ * `kontiki:append`. Every stage of a proposal gets the same object.
  */
 export interface ProposeMessage extends NodeMessage {
   readonly payloadBytes: number;
-  /** Its place, once this replica took it into its log as leader; null before. */
+  /** The proposal's log position once this replica has appended it as leader, and null before that. */
   entry: { readonly index: Index; readonly term: Term } | null;
   /**
-   * With `asyncEnd`, of one that succeeded: what `apply` returned. Of one in a session: what became of it there,
-   * a `kind`, and the result as bytes or the reason why it was refused.
+   * Set at `asyncEnd` if the proposal succeeded: the value that `apply` returned. For a proposal in a session
+   * it is the session outcome, which has a `kind` and either the result as bytes or the reason for refusal.
    */
   result?: unknown;
-  /** With `error`: why it failed. */
+  /** The reason for the failure. Set for the `error` event. */
   error?: unknown;
 }
 
-/** `tracing:kontiki:read:*`, from the call of `read` to its outcome. */
+/** The message on `tracing:kontiki:read:*`, which spans a `read` call until its outcome. */
 export interface ReadMessage extends NodeMessage {
   readonly consistency: ReadConsistency;
   result?: unknown;
@@ -35,37 +35,41 @@ export interface ReadMessage extends NodeMessage {
 }
 
 /**
- * `kontiki:persist` and `kontiki:commit`: entries `from` .. `to` inclusive got there. What came in a snapshot is
- * not told.
+ * The message on `kontiki:persist` and `kontiki:commit`: the entries `from` to `to`, inclusive, became
+ * durable or were committed. Entries that arrived in a snapshot are not reported.
  */
 export interface RangeMessage extends NodeMessage {
   readonly from: Index;
   readonly to: Index;
-  /** Of all of these entries. */
+  /** The term shared by all entries in the range. */
   readonly term: Term;
 }
 
-/** `tracing:kontiki:apply:*`: one call of the state machine's `apply`. */
+/** The message on `tracing:kontiki:apply:*`, which spans one call of the state machine's `apply`. */
 export interface ApplyMessage extends NodeMessage {
   readonly index: Index;
   readonly term: Term;
   /**
-   * A subscriber of `start` may set it: `apply` is then called through it, within an async context for example. It
-   * calls what it is given once, at once, and returns what that returned. Who finds one there wraps it.
+   * A wrapper that a `start` subscriber may set, for example to run `apply` in an async context. It must
+   * invoke `call` exactly once, synchronously, and return its result. A subscriber that finds a wrapper
+   * already set must wrap that one.
    */
   around: ((call: () => unknown) => unknown) | null;
   result?: unknown;
   error?: unknown;
 }
 
-/** `tracing:kontiki:storage-write:*`, from handing a write to the storage to its being durable. */
+/**
+ * The message on `tracing:kontiki:storage-write:*`, which spans a storage write from submission until it is
+ * durable.
+ */
 export interface StorageWriteMessage extends NodeMessage {
   readonly entries: number;
   readonly bytes: number;
   error?: unknown;
 }
 
-/** `kontiki:event`: an event of the node, as its listeners get it. */
+/** The message on `kontiki:event`: a node event with the same payload that listeners receive. */
 export type EventMessage = {
   [Name in keyof RaftNodeEvents]: NodeMessage & {
     readonly name: Name;
@@ -73,7 +77,10 @@ export type EventMessage = {
   };
 }[keyof RaftNodeEvents];
 
-/** What a node tells on `node:diagnostics_channel`. Without subscribers nothing is made for it. */
+/**
+ * The `node:diagnostics_channel` channels on which a node publishes. No messages are created for a channel
+ * without subscribers.
+ */
 export const channels = {
   propose: tracingChannel<unknown, ProposeMessage>('kontiki:propose'),
   read: tracingChannel<unknown, ReadMessage>('kontiki:read'),

@@ -5,24 +5,25 @@ interface Slot {
   readonly from: Index;
   readonly to: Index;
   readonly term: Term;
-  /** How many of the entries count. */
+  /** The number of entries in the range that count towards the histogram. */
   readonly count: number;
-  /** When they began to wait; milliseconds. */
+  /** The time at which the entries started waiting, in milliseconds. */
   readonly since: number;
 }
 
 const SLOTS = 256;
 
 /**
- * How long entries wait for something that happens in the order of the log: to be durable, committed, applied.
- * A batch is measured as a whole, when its last entry is there.
+ * Measures how long entries wait for a step that happens in log order: becoming durable, committed or
+ * applied. A batch is measured as a unit, when its last entry completes the step.
  *
- * The memory is bounded however long they wait: once all slots are taken, neighbours share one, with the mean of
- * their times. So what is counted and summed stays true; only the buckets get coarser.
+ * Memory is bounded however long entries wait. When all slots are taken, neighbouring batches are merged into
+ * one slot with their mean start time. The histogram's count and sum stay exact, and only the bucket
+ * distribution gets coarser.
  */
 export class EntryTimes {
   readonly #histogram: Histogram;
-  /** A ring, which grows no further than it is used: a process may have thousands that are idle. */
+  /** A ring buffer that grows only on demand, because a process may have thousands of idle instances. */
   #slots: Slot[] = [];
   #head = 0;
   #size = 0;
@@ -35,7 +36,10 @@ export class EntryTimes {
     return this.#size;
   }
 
-  /** A batch begins to wait. Whatever else was waiting from its first entry on has been overwritten. */
+  /**
+   * Starts timing a batch. Waiting batches that reach its first index or beyond have been overwritten, and
+   * are dropped.
+   */
   begin(batch: Slot): void {
     while (this.#size > 0 && this.#at(this.#size - 1).to >= batch.from) this.#size -= 1;
     if (this.#size === SLOTS) this.#shareSlots();
@@ -44,16 +48,17 @@ export class EntryTimes {
     this.#size += 1;
   }
 
-  /** Would `reach(index)` find anything that waited for it? */
+  /** Whether `reach(index)` would complete any waiting batch. */
   hasReached(index: Index): boolean {
     return this.#size > 0 && this.#at(0).to <= index;
   }
 
   /**
-   * Everything up to `index` is there. An entry of another term took the place of what waited: that is forgotten.
-   * By Log Matching it is enough to look at the last of a batch, all of one term.
+   * Records the waiting time of every batch that ends at or before `index`. A batch that was overwritten by
+   * entries of another term is dropped. A batch has a single term, so by Log Matching it is enough to check
+   * its last entry.
    *
-   * @param termAt - the log's terms; null when nothing that waits can be overwritten any more.
+   * @param termAt - Looks up a term in the log. Pass null if waiting entries can no longer be overwritten.
    */
   reach(index: Index, now: number, termAt: ((index: Index) => Term | null) | null): void {
     while (this.hasReached(index)) {
@@ -64,7 +69,7 @@ export class EntryTimes {
     }
   }
 
-  /** Two and two become one. Those of different terms cannot; with nothing but such, the oldest is forgotten. */
+  /** Merges neighbouring slots of the same term in twos. If no slots can be merged, the oldest is dropped. */
   #shareSlots(): void {
     const shared: Slot[] = [];
     let isShared = true;

@@ -9,22 +9,25 @@ import type { TransportEvent } from '../../transport/contract.ts';
 import type { BootstrapWaiting } from '../cluster/founding.ts';
 import type { LogRepaired } from '../storage/log-repair.ts';
 
-/** An event of the core, without its name. */
+/** The payload of a core event: the event without its `kind`. */
 type Told<Kind extends RaftEvent['kind']> = Omit<Extract<RaftEvent, { readonly kind: Kind }>, 'kind'>;
 
-/** Events of a RaftNode, by name, with what a listener is given. */
+/** The events that a `RaftNode` emits, mapping each name to its listener's arguments. */
 export interface RaftNodeEvents {
   'role-changed': [{ readonly term: Term; readonly role: Role; readonly reason: string }];
-  /** `leader` is null when none is known (any more). */
+  /** The known leader changed. `leader` is null when no leader is known. */
   'leader-changed': [{ readonly term: Term; readonly leader: NodeId | null }];
-  /** Another configuration is in force here: appended, loaded from the log, or rolled back. */
+  /**
+   * A different configuration took effect on this replica, because one was appended, loaded from the log or
+   * rolled back.
+   */
   'configuration-changed': [{ readonly configuration: Configuration }];
   /** Uncommitted entries were replaced by the leader's. */
   'log-truncated': [{ readonly term: Term; readonly from: Index }];
   'clock-anomaly': [{ readonly anomaly: ClockAnomaly; readonly byMs: number }];
-  /** The cluster cannot be founded yet; repeated when the reason changes. */
+  /** The cluster cannot be bootstrapped yet. Emitted again when the reason changes. */
   'bootstrap-waiting': [BootstrapWaiting];
-  /** What was answered when this replica asked to be let in; repeated with every answer. */
+  /** This replica received an answer to its join request. Emitted for every answer. */
   joining: [
     {
       readonly from: NodeId;
@@ -32,77 +35,91 @@ export interface RaftNodeEvents {
       readonly leader: { readonly id: NodeId; readonly address: string } | null;
     },
   ];
-  /** Somebody asked this replica to be let in; repeated when the answer differs. */
+  /** Another node asked this replica to admit it to the cluster. Emitted again when the answer changes. */
   newcomer: [Told<'newcomer'>];
-  /** Leader: a change of the membership got further. */
+  /** A membership change made progress. Emitted on the leader. */
   'membership-progress': [Told<'membership-progress'>];
   'membership-ended': [Told<'membership-ended'>];
-  /** The cluster does not list this replica any more. It stops. */
+  /** This replica was removed from the cluster, and stops. */
   removed: [{ readonly configuration: Configuration }];
   /** A snapshot of the state machine is durable. */
   'snapshot-taken': [SnapshotMeta];
-  /** None came of it: the state machine's iterator failed (`taken`), or what a leader sent was damaged. */
+  /**
+   * A snapshot failed, because the state machine's iterator threw (`taken`) or the data from the leader was
+   * damaged (`received`).
+   */
   'snapshot-failed': [
     { readonly index: Index; readonly origin: 'taken' | 'received'; readonly error: unknown },
   ];
   /**
-   * Leader: the disk changed or lost a part of its latest snapshot, which it was about to send. `isReplaced`: another is
-   * taken of the state machine; else it has no `snapshot()`, and a follower that needs one waits for another leader.
+   * The leader found its latest snapshot corrupt or incomplete on disk when it was about to send it. If
+   * `isReplaced` is true, a new snapshot is taken. Otherwise the state machine has no `snapshot()`, and a
+   * follower that needs one must wait for another leader.
    */
   'snapshot-damaged': [
     { readonly index: Index; readonly term: Term; readonly error: unknown; readonly isReplaced: boolean },
   ];
-  /** A leader's snapshot took the place of the log up to `index`. */
+  /** A snapshot from the leader replaced the log up to `index`. */
   'snapshot-installed': [Told<'snapshot-installed'>];
-  /** Leader: how sending a snapshot to a peer goes. */
+  /** Reports the progress of sending a snapshot to a peer. Emitted on the leader. */
   'snapshot-transfer': [Told<'snapshot-transfer'>];
   'log-compacted': [Told<'log-compacted'>];
-  /** This leader takes no proposals while it hands over to `to`. */
+  /** This leader began to transfer leadership to `to`, and accepts no proposals in the meantime. */
   'leadership-transfer-begun': [Told<'leadership-transfer-begun'>];
-  /** It leads no more (`stepped-down`), or goes on leading. */
+  /**
+   * A leadership transfer ended. This replica either stepped down (`stepped-down`) or is still the leader.
+   */
   'leadership-transfer-ended': [Told<'leadership-transfer-ended'>];
   /**
-   * A write, or a command being applied, has not finished for too long: none did for `forMs`. Leadership is handed over, if
-   * it can be.
+   * The storage or the state machine is stalled: no pending write, or no command being applied, has finished
+   * for `forMs`. A leader transfers leadership if it can.
    */
   stalled: [{ readonly what: Stalled; readonly forMs: number }];
-  /** It goes on. */
+  /** The stalled storage or state machine is making progress again. */
   'stall-ended': [{ readonly what: Stalled }];
-  /** Leader that should hand over, by `stalled`: nobody is fit to take over, so it goes on leading. */
+  /**
+   * This leader should transfer leadership for the reason in `stalled`, but no voter is fit to take over, so
+   * it remains the leader.
+   */
   'no-transfer-target': [Told<'no-transfer-target'>];
   /** A write, sync or read failed; the storage is being reopened. */
   'storage-failed': [{ readonly error: unknown }];
-  /** An attempt to reopen failed; the next follows after `retryInMs`. */
+  /** An attempt to reopen the storage failed. The next attempt follows after `retryInMs`. */
   'storage-reopen-failed': [{ readonly error: unknown; readonly retryInMs: number }];
-  /** The replica is back from what is really on its disk. */
+  /** The storage was reopened, and the replica resumed from the state found on disk. */
   'storage-reopened': [{ readonly boot: number }];
   /**
-   * Less room is left on the disk than is kept in reserve: this replica takes no entries, and hands over if it leads and
-   * the others can go on without it. `report` says what to do.
+   * Free disk space fell below the reserve. This replica accepts no entries, and transfers leadership if it
+   * is the leader and the others can continue without it. `report` says what to do.
    */
   'disk-nearly-full': [StorageSpace & { readonly report: string }];
-  /** There is room again, and it takes part as before. */
+  /** The disk has enough free space again, and the replica accepts entries as before. */
   'disk-has-space': [StorageSpace];
   /**
-   * What this replica had promised was lost with its hard state, identity or floor. The storage is kept in `directory`,
-   * and the replica asks to be let in as another server. Told at every start until it is.
+   * The replica lost its hard state, identity or floor (compaction point), so its earlier votes and
+   * acknowledgements cannot be trusted. The old storage is quarantined in `directory`, and the replica asks
+   * to join as a new server. Emitted at every start until it is admitted.
    */
   'storage-put-aside': [PutAside];
-  /** The log lacks entries that may have been acknowledged: the disk lost or changed them. */
+  /** The log lacks entries that may have been acknowledged, because the disk lost or corrupted them. */
   'damage-found': [LogDamage];
-  /** The disk lost entries that a snapshot here holds: nothing is missing. Told at every opening until the log begins behind. */
+  /**
+   * The disk lost entries that a local snapshot covers, so no data is missing. Emitted every time the storage
+   * opens, until the log is compacted past the damage.
+   */
   'damage-covered': [CoveredDamage];
-  /** It lacks nothing any more. */
+  /** The damaged log has been repaired and lacks no entries. */
   'damage-repaired': [LogRepaired];
   /**
-   * The state machine's answer to a command of a session cannot be kept, so a retry is told that its result was dropped.
-   * Told of the first one.
+   * The state machine's result for a session command could not be stored, so a retry of the command will
+   * report that the result was dropped. Emitted only for the first such result.
    */
   'result-not-kept': [{ readonly index: Index; readonly error: Error }];
   transport: [TransportEvent];
   /**
-   * The node is closed (`error` null), or stopped by itself. Nothing follows. What had not ended within 10 s is left behind,
-   * and ends by itself once it can (docs/errors.md).
+   * The node was closed (`error` is null) or stopped by itself. This is the last event. `leftBehind` lists
+   * the components that did not shut down within 10 s; they finish on their own once they can
+   * (docs/errors.md).
    */
   stopped: [{ readonly error: Error | null; readonly leftBehind: readonly ('transport' | 'storage')[] }];
 }

@@ -1,8 +1,8 @@
 import { KontikiError, Overloaded } from '../errors.ts';
 
 /**
- * Why a request failed, as a label of a metric: one of a bounded set. An overload is told by the bound that was met.
- * `other`: what the state machine threw.
+ * Returns the reason why a request failed as a metric label from a bounded set. For an overload, the label
+ * names the limit that was reached. `other` stands for an error thrown by the state machine.
  */
 export function failureReason(error: unknown): string {
   if (error instanceof Overloaded) return `overloaded-${error.reason}`;

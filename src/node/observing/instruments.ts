@@ -8,7 +8,7 @@ import { channels, type NodeMessage, type ProposeMessage, type RangeMessage } fr
 import { EntryTimes } from './entry-times.ts';
 import { failureReason } from './failure-reason.ts';
 
-/** Requests of one kind: every one of `total` is pending, has succeeded or has failed. */
+/** Counters for one kind of request. Each request in `total` is pending, has succeeded or has failed. */
 export interface RequestTally {
   total: number;
   succeeded: number;
@@ -18,7 +18,7 @@ export interface RequestTally {
 
 type Drops = RaftState['drops'];
 
-/** What is looked at of a core. */
+/** The part of the core's state that `Instruments` reads. */
 type Looked = Pick<RaftState, 'commitIndex' | 'durable' | 'log' | 'drops'>;
 
 interface Seen {
@@ -30,8 +30,8 @@ interface Seen {
 export type RequestKind = 'proposal' | 'read';
 
 /**
- * What a node measures of itself as it goes, by the clock of its doors alone, and tells on `channels`. It outlives
- * a reopened storage.
+ * Collects a node's counters and latencies, using only the platform clock, and publishes to the diagnostics
+ * `channels`. The measurements survive a reopening of the storage.
  */
 export class Instruments {
   readonly node: NodeMessage;
@@ -49,13 +49,13 @@ export class Instruments {
     proposal: noRequests(),
     read: noRequests(),
   };
-  /** That peers gave, in place of what the disk lost. */
+  /** The number of entries that peers supplied to replace those lost on disk. */
   repairedEntries = 0;
   readonly #appending = new EntryTimes(this.latencies.append);
   readonly #committing = new EntryTimes(this.latencies.commit);
   readonly #applying = new EntryTimes(this.latencies.apply);
   readonly #dropsBefore: Drops = {};
-  /** The core that was looked at last, and what it had got to. */
+  /** The core state that was last observed, with its durable and commit indexes at that time. */
   #seen: Seen | null = null;
 
   constructor(node: NodeMessage, clock: Clock) {
@@ -65,7 +65,7 @@ export class Instruments {
 
   // ---- requests
 
-  /** @returns when it began, for `requestEnded`. */
+  /** @returns The start time, to pass to `requestEnded`. */
   requestBegan(kind: RequestKind): number {
     this.requests[kind].total += 1;
     return this.clock.now();
@@ -78,7 +78,7 @@ export class Instruments {
     } else this.#countFailure(kind, failure.error);
   }
 
-  /** It was refused before it began. */
+  /** Counts a request that was refused before it started. */
   requestRefused(kind: RequestKind, error: unknown): void {
     this.requests[kind].total += 1;
     this.#countFailure(kind, error);
@@ -91,9 +91,9 @@ export class Instruments {
     tally.failedBy.set(reason, (tally.failedBy.get(reason) ?? 0) + 1);
   }
 
-  // ---- entries on their way
+  // ---- entry latencies
 
-  /** The core took `count` commands into its log, as leader; the first at `from`. */
+  /** Records that the core, as leader, appended `count` commands starting at index `from`. */
   appended(count: number, { from, term }: { readonly from: Index; readonly term: Term }): void {
     if (count === 0) return;
     const batch = { from, to: from + count - 1, term, count, since: this.clock.now() };
@@ -101,13 +101,16 @@ export class Instruments {
     this.#committing.begin(batch);
   }
 
-  /** A traced proposal has its place in the log. */
+  /** Records the log position of a traced proposal and publishes it on `kontiki:append`. */
   tracedAppend(message: ProposeMessage, entry: { readonly index: Index; readonly term: Term }): void {
     message.entry = entry;
     channels.append.publish(message);
   }
 
-  /** Once in every drain, before anything of it is carried out: what has got durable, and committed. */
+  /**
+   * Records which entries have become durable or committed. Called once per drain, before any of the core's
+   * effects are executed.
+   */
   look(state: Looked): void {
     const { commitIndex, durable, log } = state;
     const seen = this.#see(state);
@@ -122,7 +125,8 @@ export class Instruments {
     const term = (index: Index): Term | null => termAt(log, index);
     this.#appending.reach(durable.index, now, term);
     this.#committing.reach(commitIndex, now, term);
-    // A snapshot took the place of applying these: who was applied is not waiting any more.
+    // Entries still waiting at or below the floor (compaction point) were replaced by a snapshot and will
+    // never be applied, so they are dropped unmeasured.
     this.#applying.reach(log.floorIndex, now, () => null);
     if (durable.index > seen.durableIndex) this.#tell('persist', state, seen.durableIndex + 1, durable.index);
     if (commitIndex > seen.commitIndex) {
@@ -133,7 +137,7 @@ export class Instruments {
     seen.commitIndex = commitIndex;
   }
 
-  /** The state machine finished this entry. */
+  /** Records that the state machine finished applying this entry. */
   applied(index: Index): void {
     if (this.#applying.hasReached(index)) this.#applying.reach(index, this.clock.now(), null);
   }
@@ -142,7 +146,10 @@ export class Instruments {
     this.repairedEntries += count;
   }
 
-  /** Messages that this core and the ones before it did not act upon. */
+  /**
+   * Returns the number of dropped messages by reason, summed over the current core and those of earlier
+   * boots.
+   */
   drops(): Drops {
     const drops = { ...this.#dropsBefore };
     addDrops(drops, this.#seen?.state.drops ?? {});
@@ -163,7 +170,10 @@ export class Instruments {
     this.#applying.begin({ from, to: commitIndex, term, count: commitIndex - from + 1, since: now });
   }
 
-  /** One message for each term, so that a listener can tell an entry from another that took its place. */
+  /**
+   * Publishes one message per term in the range, so that a subscriber can distinguish an entry from one that
+   * overwrote it.
+   */
   #tell(stage: 'persist' | 'commit', { log }: Looked, from: Index, to: Index): void {
     if (!channels[stage].hasSubscribers) return;
     for (const [position, { term, firstIndex }] of log.runs.entries()) {

@@ -11,16 +11,16 @@ import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import type { RaftNodeEvents } from './events.ts';
 import type { Instruments, RequestTally } from './instruments.ts';
 
-/** Events of one node since it was opened, kept across a reopened storage. */
+/** Counts of a node's events since it was opened. They survive a reopening of the storage. */
 export interface EventCounters {
-  /** Times this node learnt of another leader; losing one does not count. */
+  /** The number of times this node learned of a new leader. Losing a leader does not count. */
   leaderChanges: number;
   storageFailures: number;
-  /** Openings of the storage at which the log was damaged. */
+  /** The number of times the log was found damaged when the storage was opened. */
   damageFound: number;
   clockAnomalies: number;
   snapshotsTaken: number;
-  /** Taken or received, and nothing came of it. */
+  /** The number of snapshots that failed, whether taken locally or received from a leader. */
   snapshotsFailed: number;
   snapshotsInstalled: number;
 }
@@ -37,7 +37,7 @@ export function newCounters(): EventCounters {
   };
 }
 
-/** Counts what a node tells of itself. */
+/** Updates the counters for one event that the node emitted. */
 export function countEvent<Name extends keyof RaftNodeEvents>(
   counters: EventCounters,
   name: Name,
@@ -54,7 +54,7 @@ export function countEvent<Name extends keyof RaftNodeEvents>(
 }
 
 export interface MetricSources {
-  /** The core's state, or its last one when it is not running. */
+  /** The core's current state, or its last state if it is not running. */
   readonly state: RaftState;
   readonly running: boolean;
   readonly appliedIndex: number;
@@ -67,12 +67,13 @@ export interface MetricSources {
   readonly transport: TransportStats;
 }
 
-/** All of the catalogue: what is missing here, or is not in there, does not compile. */
+/** Computes every metric in the catalogue. A missing or unknown metric is a compile error. */
 export function metricsOf(sources: MetricSources): Metrics {
   const { state, running, appliedIndex, counters, instruments, sessions, storage, disk, transport } = sources;
   const { latencies, requests } = instruments;
   const configuration = currentConfiguration(state);
-  // A core whose storage failed leads nobody any more, whatever its last state says of its peers.
+  // A core whose storage failed is no longer the leader, so the peer progress in its last state is not
+  // reported.
   const progress = running ? state.progress : [];
   const now = state.clockOffsetMs + instruments.clock.now();
   return {
@@ -197,12 +198,15 @@ function byReason(counts: Iterable<readonly [string, number]>): MetricSample<'re
 
 type PeerLabels = { readonly peer: string; readonly incarnation: string };
 
-/** An id alone may be there twice while an emptied member is replaced. */
+/**
+ * Returns a peer's metric labels. The incarnation is included because an id can appear twice while a wiped
+ * member is being replaced.
+ */
 function labelsOf({ member }: Progress): PeerLabels {
   return { peer: member.id, incarnation: member.incarnation };
 }
 
-/** null: it has no such value now. */
+/** Returns one sample per peer, omitting the peers for which `value` returns null. */
 function ofPeers(
   peers: readonly Progress[],
   value: (peer: Progress) => number | null,

@@ -8,11 +8,14 @@ import type { RaftState } from '../../raft/state.ts';
 import type { RecoveredLog, StorageIdentity } from '../../storage/contract.ts';
 
 /**
- * What a replica does, as it does it, for a lab that checks it from outside. Objects are live: look,
- * copy what must be kept, and never change them.
+ * One action of a replica, reported as it happens so that the lab can check it from outside. The objects are
+ * live: read them and copy what you need to keep, but never modify them.
  */
 export type Observation =
-  /** The storage was opened or reopened; what it holds. `appliedIndex` is the running state machine's. */
+  /**
+   * The storage was opened or reopened with these contents. `appliedIndex` is that of the running state
+   * machine.
+   */
   | {
       readonly kind: 'opened';
       readonly identity: StorageIdentity;
@@ -25,16 +28,16 @@ export type Observation =
   | { readonly kind: 'sent'; readonly envelope: Envelope }
   | { readonly kind: 'received'; readonly envelope: Envelope }
   /**
-   * One entry was applied by the state machine. `result` is null for entries that are no commands; for an entry
-   * of a session it is the `SessionOutcome`.
+   * The state machine applied one entry. `result` is null for an entry that is not a command, and is the
+   * `SessionOutcome` for a session entry.
    */
   | { readonly kind: 'applied'; readonly entry: Entry; readonly result: unknown }
-  /** A snapshot is durable and verified: one of the own state machine, or a leader's. */
+  /** A snapshot, taken locally or received from a leader, is durable and verified. */
   | { readonly kind: 'snapshot-stored'; readonly meta: SnapshotMeta; readonly origin: 'taken' | 'received' }
-  /** The state machine holds what this snapshot holds, and nothing else. */
+  /** The state machine was restored and now contains exactly this snapshot's state. */
   | { readonly kind: 'restored'; readonly meta: SnapshotMeta }
   | { readonly kind: 'raft-event'; readonly event: RaftEvent }
-  /** After each drain of the core's effects. */
+  /** Reported after each drain of the core's effects. */
   | { readonly kind: 'step'; readonly state: RaftState }
   | { readonly kind: 'stopped'; readonly error: unknown };
 

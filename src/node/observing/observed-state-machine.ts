@@ -5,7 +5,10 @@ import type { Instruments } from './instruments.ts';
 
 type Applies<Command, Result> = Pick<StateMachine<Command, Result, unknown, unknown>, 'apply' | 'restore'>;
 
-/** The user's state machine, with the time in `apply` measured, and each call told on its channel. */
+/**
+ * Wraps the user's state machine to measure the time spent in `apply` and to publish each call on the
+ * `kontiki:apply` tracing channel.
+ */
 export function observedStateMachine<Command, Result>(
   stateMachine: Applies<Command, Result>,
   instruments: Instruments,
@@ -24,7 +27,7 @@ export function observedStateMachine<Command, Result>(
         latencies.stateMachine.observe(clock.now() - beganAt);
         return result;
       }
-      // One `then` and no more: there are thenables that begin their work with each of them.
+      // Call `then` only once, because some thenables restart their work on every call.
       return Promise.resolve(result).then((value) => {
         latencies.stateMachine.observe(clock.now() - beganAt);
         return value;
@@ -33,7 +36,7 @@ export function observedStateMachine<Command, Result>(
   } as Applies<Command, Result>;
 }
 
-/** As a TracingChannel does it, for a call that may or may not return a promise. */
+/** Traces a call with the same events as a `TracingChannel`, whether or not the call returns a promise. */
 function traced<Result>(
   { node }: Instruments,
   { index, term }: ApplyMeta,

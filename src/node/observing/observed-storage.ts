@@ -19,14 +19,15 @@ import { channels } from './channels.ts';
 import type { Instruments } from './instruments.ts';
 
 /**
- * The user's storage, with every write measured and told on its channel. Its counts go on where those of the
- * instance before ended, so that a reopened storage does not count backwards.
+ * Wraps the user's storage to measure every write and publish it on the `kontiki:storage-write` tracing
+ * channel. The counters continue from those of the previous instance, so they do not go backwards when the
+ * storage is reopened.
  */
 export class ObservedStorage implements Storage {
   readonly #storage: Storage;
   readonly #instruments: Instruments;
   #instance: StorageInstance | null = null;
-  /** What earlier instances counted. */
+  /** The accumulated statistics of earlier instances. */
   #before: StorageStats | null = null;
 
   constructor(storage: Storage, instruments: Instruments) {
@@ -41,7 +42,11 @@ export class ObservedStorage implements Storage {
     return new ObservedInstance(instance, this.#instruments);
   }
 
-  /** Of all instances since the node was opened. @throws Error when none was. */
+  /**
+   * Returns the statistics summed over all instances since the node was opened.
+   *
+   * @throws Error if the storage was never opened.
+   */
   stats(): StorageStats {
     if (this.#instance === null) throw new Error('the storage was never opened');
     const { writes, blocks, syncs, bytesWritten, rawBytes, pendingWrites, syncLatency } =

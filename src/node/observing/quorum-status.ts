@@ -6,22 +6,33 @@ import { isQuorum } from '../../raft/membership/quorum.ts';
 import { knownBoot } from '../../raft/replication/boots.ts';
 import type { RaftState } from '../../raft/state.ts';
 
-/** Whether the cluster can decide anything, as far as one replica sees. */
+/** Whether the cluster has a quorum, as seen from one replica. */
 export interface QuorumStatus {
-  /** Enough voters are heard; in a joint configuration, of both sets. */
+  /**
+   * True if a quorum of voters has been in contact recently. A joint configuration needs a quorum of both
+   * sets.
+   */
   readonly reachable: boolean;
-  /** Voters not heard lately. `sinceMs`: milliseconds since they were; null when they never were. */
+  /**
+   * The voters without recent contact. `sinceMs` is the time in milliseconds since the last contact, or null
+   * if there has been none.
+   */
   readonly missing: readonly { readonly id: NodeId; readonly sinceMs: number | null }[];
 }
 
 export const noQuorum: QuorumStatus = { reachable: false, missing: [] };
 
-/** In longest election timeouts: within it, whoever seeks a leader hears every living voter, and others their leader. */
+/**
+ * How long contact counts as recent, in maximum election timeouts. Within this time a replica that campaigns
+ * gets a message from every live voter, and a follower gets one from its leader.
+ */
 const HEARD_WITHIN = 2;
 
 /**
- * A follower hears its leader only, and that one would not be leading without a quorum. Who leads, or seeks a
- * leader, hears everybody. A learner seeks none, and hears nobody once its leader is gone.
+ * Computes the quorum status from recent contact. A follower receives messages only from its leader, so
+ * contact with the leader implies a quorum: a leader without one steps down. A leader or a campaigning
+ * replica has contact with every live voter. A learner never campaigns, so it has no contact at all once its
+ * leader is gone.
  */
 export function quorumOf(state: RaftState): QuorumStatus {
   const configuration = currentConfiguration(state);

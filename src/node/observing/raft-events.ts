@@ -2,8 +2,8 @@ import type { RaftEvent } from '../../raft/event.ts';
 import type { RaftNodeEvents } from './events.ts';
 
 /**
- * Passes what the core told on to whoever listens to the node. Left out: what happens with every message, and
- * the configuration, which the node tells itself, since it also comes with an opened log.
+ * Emits a core event to the node's listeners. Per-message events are omitted. So are configuration changes,
+ * which the node emits itself because opening a log also changes the configuration.
  */
 export function tellRaftEvent(
   event: RaftEvent,

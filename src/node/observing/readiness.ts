@@ -6,37 +6,40 @@ import type { RaftState } from '../../raft/state.ts';
 import type { DamageStatus } from '../storage/log-repair.ts';
 
 export interface ReadinessSources {
-  /** The core's that takes part; null while there is none. */
+  /** The state of the running core, or null while no core is running. */
   readonly state: RaftState | null;
   readonly isStopped: boolean;
   readonly stalenessMs: number | null;
   readonly damage: DamageStatus | null;
-  /** For whoever knows no leader. */
+  /** Explains why no leader is known. Called only in that case. */
   readonly whyNoLeader: () => string;
 }
 
 /**
- * Why another replica should not be stopped yet; null: this one stands in for it. It is a member, holds the log, and has lately
- * applied all that was committed, which the leader vouches for (raft/reads/freshness.ts). So a majority that is
- * ready goes on when any one of the others is closed, and knows every command that anybody was told of.
+ * Returns the reason why this replica is not ready, or null if it is ready and another replica may be
+ * stopped. A ready replica is a member, has an intact log, and has recently applied every committed entry, as
+ * confirmed by the leader (raft/reads/freshness.ts). A ready majority therefore keeps working when any other
+ * replica is closed, and has every command that was acknowledged to a caller.
  */
 export function whyNotReady(sources: ReadinessSources): string | null {
   const { state, isStopped, stalenessMs, damage, whyNoLeader } = sources;
-  if (isStopped) return 'it has stopped';
-  if (state === null) return 'its storage is being reopened';
+  if (isStopped) return 'the replica has stopped';
+  if (state === null) return 'the storage is being reopened';
   if (state.leader === null) return `no leader is known: ${whyNoLeader()}`;
   const configuration = currentConfiguration(state);
   const { self } = state;
-  if (!isMember(configuration, self)) return 'it is not let in yet';
-  // Whoever lost its disk learns all first, and takes its predecessor's place then.
+  if (!isMember(configuration, self)) return 'the replica has not been admitted to the cluster yet';
+  // A replica that lost its disk first catches up, and only then replaces its previous incarnation.
   const isReplacing = members(configuration).some((one) => one.id === self.id && !sameMember(one, self));
-  if (isReplacing) return 'it does not stand in for its emptied predecessor yet';
-  if (damage !== null) return 'its log is being repaired';
-  // Others vouch for it that nothing was proposed since.
+  if (isReplacing) return 'the replica has not yet replaced its previous incarnation, whose disk was wiped';
+  if (damage !== null) return 'the log is being repaired';
+  // The group is quiescent, and the other replicas confirm that nothing has been proposed since it became so.
   if (isUnproven(state)) return null;
   const mostMs = 2 * state.options.electionTimeoutMaxMs;
   if (stalenessMs !== null && stalenessMs <= mostMs) return null;
-  if (state.stall.diskNearlyFull) return 'its disk is nearly full, so it takes no entries, and may lack some';
-  if (stalenessMs === null) return 'it does not know yet whether it has applied all that is committed';
-  return `it has not known for ${Math.round(stalenessMs)} ms whether it has applied all that is committed`;
+  if (state.stall.diskNearlyFull)
+    return 'the disk is nearly full, so the replica accepts no entries and may be missing some';
+  if (stalenessMs === null)
+    return 'the replica has not yet confirmed that it has applied all committed entries';
+  return `the replica last confirmed ${Math.round(stalenessMs)} ms ago that it had applied all committed entries`;
 }

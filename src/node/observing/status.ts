@@ -17,14 +17,16 @@ import type { DamageStatus } from '../storage/log-repair.ts';
 import { noQuorum, type QuorumStatus, quorumOf } from './quorum-status.ts';
 import { whyNotReady } from './readiness.ts';
 
-/** One replica as it sees itself, at one moment. Plain data. */
+/** A replica's view of its own state at one moment, as plain data. */
 export interface NodeStatus {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
   readonly boot: number;
-  /** null until the cluster is founded. */
+  /** The cluster's id, or null until this replica has bootstrapped or joined one. */
   readonly clusterId: ClusterId | null;
-  /** `reopening`: a write failed, the storage is being reopened. */
+  /**
+   * The replica's lifecycle state. `reopening` means that a write failed and the storage is being reopened.
+   */
   readonly state: 'running' | 'reopening' | 'stopped';
   readonly role: Role;
   readonly term: Term;
@@ -32,32 +34,42 @@ export interface NodeStatus {
   readonly commitIndex: Index;
   readonly appliedIndex: Index;
   readonly lastIndex: Index;
-  /** Entries up to here survive a crash. */
+  /** The index up to which entries are on disk and survive a crash. */
   readonly durableIndex: Index;
-  /** The log begins after this entry; everything up to it is in a snapshot. */
+  /**
+   * The floor (compaction point). The log starts after this index, and a snapshot covers everything up to it.
+   */
   readonly floorIndex: Index;
-  /** The latest durable one here; null when there is none. `size` in bytes. */
+  /** The latest durable local snapshot, or null if there is none. `size` is in bytes. */
   readonly snapshot: { readonly index: Index; readonly term: Term; readonly size: number } | null;
-  /** Of clients, open as of `appliedIndex`. */
+  /** The number of client sessions that are open as of `appliedIndex`. */
   readonly sessions: number;
   readonly configuration: Configuration;
-  /** By how much what is applied here may lag behind what anybody was told is committed; null: no bound is known. */
+  /**
+   * An upper bound on how far the applied state lags behind any commit acknowledged in the cluster, or null
+   * if no bound is known.
+   */
   readonly stalenessMs: number | null;
-  /** Whether enough voters are heard to decide anything, and who is missing. */
+  /** Whether a quorum of voters is in contact, and which voters are not. */
   readonly quorum: QuorumStatus;
-  /** Leader: the change of the membership it carries out; null when there is none. */
+  /** The membership change that this replica is carrying out as leader, or null if there is none. */
   readonly change: { readonly id: RequestId; readonly progress: MembershipProgress } | null;
-  /** Who asked this replica to be let in lately, the latest last. */
+  /** The non-members that recently asked this replica to admit them, oldest first. */
   readonly newcomers: readonly NewcomerStatus[];
-  /** Leader: how far each other member is; empty otherwise. */
+  /** The replication progress of every other member. Empty unless this replica is the leader. */
   readonly peers: readonly PeerStatus[];
-  /** null while the log is whole, as far as is known, and while the storage is not open. */
+  /** Details of damage to the log. Null if no damage is known or the storage is not open. */
   readonly damage: DamageStatus | null;
-  /** The room on the disk when it was last asked, at most a second before the last write; null: not known. */
+  /** The disk space at the last check, which was at most a second before the last write. Null if unknown. */
   readonly disk: StorageSpace | null;
-  /** What keeps this replica from standing in for another that is stopped; null: it is ready (see `ready`). */
+  /**
+   * The reason why this replica cannot yet cover for another one that is stopped, or null if it is ready (see
+   * `ready`).
+   */
   readonly notReady: string | null;
-  /** Present while a cluster is to be founded, and something keeps it from being so. */
+  /**
+   * The reasons why bootstrap is blocked. Present only while the replica is waiting to bootstrap a cluster.
+   */
   readonly bootstrap?: BootstrapWaiting;
 }
 
@@ -66,7 +78,10 @@ export interface PeerStatus {
   readonly incarnation: Incarnation;
   readonly mode: RaftState['progress'][number]['mode'];
   readonly matchIndex: Index;
-  /** Milliseconds since the last heartbeat that it answered was sent; null when none was. */
+  /**
+   * The milliseconds since the leader sent the latest heartbeat that this peer answered, or null if it has
+   * answered none.
+   */
   readonly contactMsAgo: number | null;
 }
 
@@ -75,17 +90,20 @@ export interface NewcomerStatus {
   readonly incarnation: Incarnation;
   readonly address: string;
   readonly metadata: Metadata;
-  /** What it was answered. */
+  /** The answer that the newcomer received to its join request. */
   readonly answer: JoinOutcome;
   readonly askedMsAgo: number;
 }
 
-/** What a node knows of itself besides its core. */
+/** The inputs from which `statusOf` builds a node's status. */
 export interface StatusSources {
   readonly id: NodeId;
-  /** The core's, also while the storage is being reopened, and once stopped; null before the node is open. */
+  /**
+   * The latest core state, which is kept while the storage is being reopened and after the node has stopped.
+   * Null before the node is open.
+   */
   readonly lastState: RaftState | null;
-  /** The core's that takes part; null while there is none. */
+  /** The state of the running core, or null while no core is running. */
   readonly state: RaftState | null;
   readonly isStopped: boolean;
   readonly appliedIndex: Index;
@@ -131,11 +149,14 @@ export function statusOf(sources: StatusSources): NodeStatus {
 
 export function latestConfiguration(state: RaftState): Configuration {
   const last = state.configurations.at(-1);
-  if (last === undefined) throw new Error('the core holds no configuration');
+  if (last === undefined) throw new Error('the core has no configuration');
   return last.configuration;
 }
 
-/** The leader as the configuration has it; null when none is known. */
+/**
+ * Returns the leader's id, address and metadata from the configuration, or null if no leader is known or it
+ * is not listed.
+ */
 export function leaderOf(state: RaftState): LeaderAddress | null {
   const { leader } = state;
   if (leader === null) return null;
@@ -158,7 +179,7 @@ function peersOf(state: RaftState, now: number): PeerStatus[] {
   }));
 }
 
-/** Whoever is a member meanwhile is none. */
+/** Returns the nodes that asked to join, omitting those that have since become members. */
 function newcomersOf(state: RaftState): NewcomerStatus[] {
   const configuration = latestConfiguration(state);
   const strangers = state.newcomers.filter(({ member }) => !isMember(configuration, member));

@@ -2,24 +2,28 @@ import { Removed } from '../errors.ts';
 import type { EventMessage } from './channels.ts';
 
 /**
- * An event that the program does not listen to. What it must not miss is said on stderr, unless a logger has it; and a
- * process that ends since its replica failed, which nobody saw to, tells whoever started it by its exit status.
+ * Handles an event for which the program has no listener. Important events are emitted as process warnings,
+ * unless a logger already records them. If the replica stopped on a failure, the process's exit code is set
+ * to 1 so that its supervisor notices.
  */
 export function onUnheard({ id, name, event }: EventMessage, hasLogger: boolean): void {
   const say = (what: string, error: unknown): void => {
     if (hasLogger) return;
-    // Whatever the user's code threw.
+    // User code can throw any value, not only an Error.
     const { code, message = String(error) } = Object(error) as { code?: string; message?: string };
     process.emitWarning(`replica ${id} ${what}: ${message}`, { type: 'KontikiWarning', code });
   };
   if (name === 'result-not-kept') {
     const { index, error } = event;
-    say(`cannot keep the result of entry ${index} for a retry in its session`, error);
+    say(`cannot store the result of entry ${index} in its session, so a retry will not return it`, error);
   } else if (name === 'snapshot-failed' && event.origin === 'taken') {
-    say(`has no snapshot of entry ${event.index}, and keeps its log until it has one`, event.error);
+    say(
+      `failed to take a snapshot at entry ${event.index}, and will not compact its log until a snapshot succeeds`,
+      event.error,
+    );
   } else if (name === 'stopped') {
     const { error } = event;
-    // To be removed is the end of a replica's work, and no failure.
+    // Removal from the cluster is a normal way for a replica to stop, not a failure.
     if (error === null || error instanceof Removed) return;
     process.exitCode ??= 1;
     say('stopped', error);

@@ -9,22 +9,30 @@ import { BackupFailed } from '../errors.ts';
 const CHUNK_BYTES = 1024 * 1024;
 const ATTEMPTS_MAX = 5;
 
-/** What a backup asks of the node it is taken of. */
+/** The parts of a node that a backup needs. */
 export interface BackupSource {
   readonly group: GroupId;
   appliedIndex(): Index;
-  /** Whether the state machine has a `snapshot`. */
+  /** Whether the state machine implements `snapshot()`. */
   readonly takesSnapshots: boolean;
-  /** Takes one that covers everything applied now, where the latest does not; null when there is nothing to take. */
+  /**
+   * Returns a snapshot that covers every applied entry, taking a new one if the latest does not. Resolves to
+   * null if there is nothing to snapshot.
+   */
   snapshot(): Promise<SnapshotMeta | null>;
-  /** null while the storage is being reopened. @throws Closed once the node is. */
+  /**
+   * Returns the cluster id and the snapshot storage, or null while the storage is being reopened.
+   *
+   * @throws Closed if the node is closed.
+   */
   open(): { readonly clusterId: ClusterId | null; readonly snapshots: SnapshotStorage } | null;
 }
 
 /**
- * A backup, piece by piece: a head that says of what, the content of a snapshot, and a checksum over all of it. The
- * next piece is read once it is asked for. The snapshot is held until the last piece was read or nobody wants more,
- * so no newer one takes it away; what cannot be read to its end ends in an error, and without the checksum.
+ * Streams a backup in chunks: a header that describes it, the content of a snapshot, and a checksum over
+ * both. Each chunk is read on demand. The snapshot is pinned until the last chunk is read or the consumer
+ * stops, so that a newer snapshot cannot delete it. If it cannot be read to the end, the stream fails without
+ * the checksum.
  */
 export async function* streamBackup(source: BackupSource): AsyncGenerator<Uint8Array> {
   const { meta, clusterId, snapshots, release } = await holdSnapshot(source);
@@ -52,22 +60,23 @@ interface HeldSnapshot {
   readonly release: () => void;
 }
 
-/** Nothing was given away yet, so one that went before it could be held is taken anew. */
+/**
+ * Takes a snapshot and pins it. No bytes have been streamed yet, so if the snapshot is replaced before it can
+ * be pinned, this simply tries again.
+ */
 async function holdSnapshot(source: BackupSource): Promise<HeldSnapshot> {
   if (!source.takesSnapshots) {
-    throw new BackupFailed(
-      'the state machine has no snapshot(), so there is nothing that could be backed up',
-    );
+    throw new BackupFailed('cannot take a backup: the state machine has no snapshot()');
   }
   const covered = source.appliedIndex();
   for (let attempt = 1; ; attempt += 1) {
     const meta = await source.snapshot().catch(failed);
     if (meta === null) {
-      throw new BackupFailed('nothing was applied yet: wait until the cluster has a leader');
+      throw new BackupFailed('no entry has been applied yet: wait until the cluster has a leader');
     }
     if (meta.index < covered) {
       throw new BackupFailed(
-        `the state machine was set back from entry ${covered} to ${meta.index} meanwhile; try again`,
+        `the state machine was rolled back from entry ${covered} to ${meta.index} during the backup; try again`,
       );
     }
     const open = source.open();
@@ -83,10 +92,15 @@ async function holdSnapshot(source: BackupSource): Promise<HeldSnapshot> {
   }
 }
 
-/** A stream that ends with undefined or null has ended well. */
+/**
+ * Rethrows the failure, wrapping it if it is not an Error. A stream would treat a thrown undefined or null as
+ * a successful end.
+ */
 function failed(cause: unknown): never {
   if (cause instanceof Error) throw cause;
-  throw new BackupFailed(`the state machine gave no snapshot: it failed with ${String(cause)}`, { cause });
+  throw new BackupFailed(`the state machine could not take a snapshot: it failed with ${String(cause)}`, {
+    cause,
+  });
 }
 
 async function read(
@@ -105,11 +119,18 @@ async function read(
   throw broken(source, new Error(`it ends at byte ${offset} of ${meta.size}`));
 }
 
-/** @throws Closed when that is why. */
+/**
+ * Creates the error for a snapshot that cannot be read.
+ *
+ * @throws Closed if the node was closed, which is then the real cause.
+ */
 function broken(source: BackupSource, cause: unknown): BackupFailed {
   source.open();
   const why = cause instanceof Error ? cause.message : String(cause);
-  return new BackupFailed(`the snapshot cannot be read: ${why}. What was written is no backup; begin anew.`, {
-    cause,
-  });
+  return new BackupFailed(
+    `the snapshot cannot be read: ${why}. The output so far is not a valid backup; start again.`,
+    {
+      cause,
+    },
+  );
 }

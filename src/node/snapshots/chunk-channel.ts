@@ -1,7 +1,7 @@
 /**
- * Chunks that come one by one, as an iterable. Whoever reads asks for the next once it is done with the last,
- * and that is told: it is how a sender learns that it may send more. It holds what was pushed and not yet
- * read, so whoever pushes waits for `onTaken`.
+ * Turns pushed chunks into an async iterable. When the reader requests the next chunk, `onTaken` is called
+ * for the previous one, which signals that the sender may send more. Unread chunks are buffered without
+ * limit, so the producer must wait for `onTaken`.
  */
 export class ChunkChannel implements AsyncIterable<Uint8Array> {
   readonly #queue: { readonly chunk: Uint8Array; readonly onTaken: () => void }[] = [];
@@ -9,19 +9,19 @@ export class ChunkChannel implements AsyncIterable<Uint8Array> {
   #error: Error | null = null;
   #wake: () => void = () => {};
 
-  /** @param onTaken - called once the reader is done with it. */
+  /** @param onTaken - Called once the reader has finished with this chunk. */
   push(chunk: Uint8Array, onTaken: () => void): void {
     this.#queue.push({ chunk, onTaken });
     this.#wake();
   }
 
-  /** Nothing more comes. */
+  /** Signals that no more chunks will be pushed. */
   end(): void {
     this.#ended = true;
     this.#wake();
   }
 
-  /** The reader gets `error` in place of whatever it has not read. */
+  /** Discards the unread chunks and makes the reader throw `error`. */
   abort(error: Error): void {
     this.#error = error;
     this.#queue.length = 0;

@@ -4,8 +4,8 @@ import type { SnapshotStorage } from '../../storage/contract.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 
 /**
- * A stored snapshot on its way into the state machine, piece by piece; the digest over the whole is checked
- * before the last piece is followed by the end, so no state machine takes damaged content for complete.
+ * Reads a stored snapshot in chunks to restore the state machine. The digest is verified after the last chunk
+ * and before the iterator ends, so a state machine never takes corrupt content for a complete snapshot.
  */
 export class SnapshotContent {
   readonly #snapshots: Pick<SnapshotStorage, 'read'>;
@@ -22,12 +22,15 @@ export class SnapshotContent {
     this.#chunkBytes = chunkBytes;
   }
 
-  /** Of the whole. */
+  /** The total size of the snapshot in bytes. */
   get bytes(): number {
     return this.#meta.size;
   }
 
-  /** Why it could not be read to its end: the storage's error, or StorageRefused when it is damaged. */
+  /**
+   * The reason why the snapshot could not be read to the end: the storage's error, or `StorageRefused` if it
+   * is corrupt. Null if reading has not failed.
+   */
   get failure(): { readonly error: unknown } | null {
     return this.#failure;
   }
@@ -37,7 +40,10 @@ export class SnapshotContent {
     this.#check();
   }
 
-  /** Reads what nobody asked for, so that the digest covers it too. */
+  /**
+   * Reads the chunks that the state machine did not consume, and verifies the digest over the complete
+   * snapshot.
+   */
   async finish(): Promise<void> {
     if (this.#failure !== null) throw this.#failure.error;
     while (this.#offset < this.#meta.size) await this.#next();
@@ -70,7 +76,7 @@ export class SnapshotContent {
     return new StorageRefused(
       'damaged',
       `the snapshot of entry ${index} is damaged: expected ${size} bytes of digest ${digest}, but ${how}. ` +
-        'Open it again: what it held then comes back from the other replicas.',
+        "Open the node again to recover the snapshot's data from the other replicas.",
     );
   }
 

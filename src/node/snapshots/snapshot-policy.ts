@@ -2,44 +2,56 @@ import type { Index } from '../../raft/log/entry.ts';
 import { shown, unknownOptions } from '../../raft/option-mistakes.ts';
 import { InvalidOptions } from '../errors.ts';
 
-/** Decides when a replica takes a snapshot of its state machine, and how much of the log it keeps behind it. */
+/**
+ * Decides when a replica takes a snapshot of its state machine, and how many entries the log keeps after
+ * compaction.
+ */
 export interface SnapshotPolicy {
   /**
-   * Asked after every applied entry; true: take one now. One that comes due while another is being written is
-   * taken when that has ended.
+   * Called after every applied entry. Return true to take a snapshot now. If another snapshot is still being
+   * written, the new one is taken when that one has finished.
    */
   due(at: SnapshotDue): boolean;
-  /** Entries kept behind the snapshot, for followers that are a little slow. Default 1,000. */
+  /**
+   * The number of entries covered by a snapshot that stay in the log, so that slightly slow followers can
+   * catch up without the snapshot. Default 1,000.
+   */
   readonly keepEntries?: number | undefined;
 }
 
-/** What a policy keeps that does not say. */
+/** The default for a policy that does not specify `keepEntries`. */
 export const KEEP_ENTRIES = 1_000;
 
 export interface SnapshotDue {
-  /** The entry just applied. */
+  /** The index of the entry that was just applied. */
   readonly index: Index;
-  /** Entries applied since the last snapshot was begun or installed. */
+  /** The number of entries applied since the last snapshot was started or installed. */
   readonly entriesSince: number;
-  /** Their bytes, as they lie in the log; counted since this process has the state machine. */
+  /**
+   * The size in the log of the entries applied since the last snapshot. Only entries applied by this process
+   * are counted.
+   */
   readonly bytesSince: number;
 }
 
 export interface SnapshotPolicyOptions {
-  /** Default 10,000. */
+  /** A snapshot is taken at every index that is a multiple of this number. Default 10,000. */
   readonly entries?: number | undefined;
-  /** Default 64 MiB. */
+  /**
+   * A snapshot is also taken once this many bytes of entries have been applied since the last one. Default 64
+   * MiB.
+   */
   readonly bytes?: number | undefined;
-  /** Default 1,000. */
+  /** The number of entries covered by a snapshot that stay in the log. Default 1,000. */
   readonly keepEntries?: number | undefined;
 }
 
 /**
- * The default policy: a snapshot at every index that is a multiple of `entries`, and after `bytes` of entries.
- * Multiples, so that replicas take theirs at the same indexes: then a transfer that lost its leader goes on
- * under the next one, which holds the same snapshot.
+ * Creates the default policy, which takes a snapshot at every index that is a multiple of `entries`, and
+ * after `bytes` of entries. Using multiples makes all replicas take snapshots at the same indexes, so a
+ * transfer that loses its leader can resume from the next leader, which has the same snapshot.
  *
- * @throws InvalidOptions with every mistake in the options.
+ * @throws InvalidOptions listing every problem in the options.
  */
 export function snapshotPolicy(
   options: SnapshotPolicyOptions = {},
@@ -52,7 +64,7 @@ export function snapshotPolicy(
     ['keepEntries', keepEntries, 0],
   ] as const) {
     if (!Number.isSafeInteger(value) || value < least) {
-      mistakes.push(`${name}: expected a whole number, at least ${least}, found ${shown(value)}`);
+      mistakes.push(`${name}: expected an integer, at least ${least}, found ${shown(value)}`);
     }
   }
   if (mistakes.length > 0) throw new InvalidOptions(mistakes);

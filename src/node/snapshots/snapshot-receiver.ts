@@ -5,18 +5,18 @@ import type { SnapshotStorage } from '../../storage/contract.ts';
 import { SnapshotMismatch } from '../../storage/errors.ts';
 import { ChunkChannel } from './chunk-channel.ts';
 
-/** What becomes of a transfer. */
+/** Callbacks that report the progress and outcome of an incoming snapshot transfer. */
 export interface SnapshotReceiverActions {
   written(transferId: RequestId, offset: number): void;
   stored(transferId: RequestId, meta: SnapshotMeta): void;
-  /** What came is not what the leader said it to be. */
+  /** Called when the received data does not match the size or digest that the leader announced. */
   failed(transferId: RequestId, snapshot: SnapshotMeta, error: unknown): void;
   storageFailed(error: unknown): void;
 }
 
 /**
- * Writes the snapshot that a leader sends, chunk by chunk, as one stream into the storage. One transfer at a
- * time; it holds the chunks that are not written yet, and the core hands out one at a time.
+ * Writes a snapshot from the leader to the storage as one stream, chunk by chunk. It handles one transfer at
+ * a time. Unwritten chunks are buffered, but the core supplies only one at a time.
  */
 export class SnapshotReceiver {
   readonly #snapshots: Pick<SnapshotStorage, 'write'>;
@@ -43,7 +43,7 @@ export class SnapshotReceiver {
     if (this.#current !== null && sameRequest(this.#current.transferId, transferId)) this.stop();
   }
 
-  /** Whatever is under way comes to nothing. */
+  /** Aborts the transfer in progress, if there is one. */
   stop(): void {
     this.#current?.channel.abort(new Error('the transfer of this snapshot was abandoned'));
     this.#current = null;
@@ -66,7 +66,7 @@ export class SnapshotReceiver {
     );
   }
 
-  /** @returns false when it was abandoned meanwhile, so that nobody cares. */
+  /** @returns False if the transfer was abandoned in the meantime, so its outcome must be ignored. */
   #ends(channel: ChunkChannel): boolean {
     if (this.#current?.channel !== channel) return false;
     this.#current = null;

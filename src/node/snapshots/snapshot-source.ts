@@ -1,6 +1,6 @@
 /**
- * The chunks of a user's snapshot on their way to the storage. It tells a failure of the user's iterator from
- * one of the disk, and ends when nobody wants the snapshot any more, however long the next chunk takes.
+ * Wraps the chunks of a user's snapshot while they are written to the storage. It distinguishes a failure of
+ * the user's iterator from a disk failure, and can be cancelled however long the next chunk takes.
  */
 export class SnapshotSource implements AsyncIterable<Uint8Array> {
   readonly #chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -12,14 +12,17 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
     this.#chunks = chunks;
   }
 
-  /** What the user's iterator threw, or gave that is no chunk; null when it did neither. */
+  /**
+   * The error that the user's iterator threw, or a TypeError if it yielded something other than a Uint8Array.
+   * Null if it has not failed.
+   */
   get failure(): { readonly error: unknown } | null {
     return this.#failure;
   }
 
-  /** Nothing more is read; whoever waits for the next chunk gets an error. */
+  /** Stops reading. A pending request for the next chunk is rejected. */
   cut(): void {
-    this.#cut = new Error('the snapshot is not wanted any more');
+    this.#cut = new Error('the snapshot was cancelled');
     this.#rejectNext(this.#cut);
   }
 
@@ -32,7 +35,7 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
         yield step.value;
       }
     } finally {
-      // Not awaited: a generator that hangs would hang here too.
+      // Do not await this, because a hung generator would block here too.
       Promise.resolve(iterator.return?.()).catch(() => {});
     }
   }
@@ -46,7 +49,10 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
     }
   }
 
-  /** A promise of its own for each step: a race with one long promise would hold every chunk until the end. */
+  /**
+   * Reads the next chunk. Each step uses its own promise, because racing against one long-lived promise would
+   * retain every chunk until the end.
+   */
   async #next(
     iterator: Iterator<Uint8Array> | AsyncIterator<Uint8Array>,
   ): Promise<IteratorResult<Uint8Array>> {
@@ -61,7 +67,7 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
       throw this.#cut ?? this.#fail(error);
     }
     if (step.done !== true && !(step.value instanceof Uint8Array)) {
-      throw this.#fail(new TypeError(`a snapshot's chunks are Uint8Arrays; found ${String(step.value)}`));
+      throw this.#fail(new TypeError(`snapshot chunks must be Uint8Arrays; found ${String(step.value)}`));
     }
     return step;
   }

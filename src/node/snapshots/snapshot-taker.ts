@@ -7,11 +7,11 @@ import { SnapshotMismatch } from '../../storage/errors.ts';
 import { KEEP_ENTRIES, type SnapshotPolicy } from './snapshot-policy.ts';
 import { SnapshotSource } from './snapshot-source.ts';
 
-/** What a boot gives, as long as it lasts. */
+/** The storage, core and callbacks that `SnapshotTaker` uses during one boot (one opening of the storage). */
 export interface SnapshotTakerBoot {
   readonly snapshots: Pick<SnapshotStorage, 'write'>;
   readonly core: Pick<Raft, 'state' | 'configurationAt' | 'termAt'>;
-  /** It is durable; entries from `keepFrom` on are to be kept. */
+  /** Called when a snapshot is durable. The log must keep the entries from `keepFrom` on. */
   taken(meta: SnapshotMeta, keepFrom: Index): void;
   storageFailed(error: unknown): void;
 }
@@ -24,16 +24,17 @@ interface SnapshotWaiter {
 interface Writing {
   readonly index: Index;
   readonly source: SnapshotSource;
-  /** The policy asked for it; otherwise only the waiters did. */
+  /** True if the policy requested this snapshot, false if only the waiters did. */
   readonly isDue: boolean;
   readonly waiters: readonly SnapshotWaiter[];
 }
 
 /**
- * Takes snapshots of the running state machine. `snapshot()` is called right after the entry it is of, between
- * two commands; what it gives is written while applying goes on, one snapshot at a time. A trigger that comes
- * while it cannot be followed (another is being written, the storage is being reopened) is remembered. One
- * that the state machine failed is followed again some entries later, ever more of them, or when the next is due.
+ * Takes snapshots of the running state machine. `snapshot()` is called between two commands, right after the
+ * last entry that it covers. Its chunks are written while further entries are applied, one snapshot at a
+ * time. A trigger is remembered if it cannot be acted on at once, because another snapshot is being written
+ * or the storage is being reopened. If the state machine fails to produce a snapshot, it is retried after a
+ * number of entries that doubles each time, or when the next one is due.
  */
 export class SnapshotTaker {
   readonly #snapshot: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | null;
@@ -42,22 +43,28 @@ export class SnapshotTaker {
   readonly #failed: (index: Index, error: unknown) => void;
   #boot: SnapshotTakerBoot | null = null;
   #writing: Writing | null = null;
-  /** The policy asked for the next one. */
+  /** True if the policy has requested a snapshot that has not been started yet. */
   #isDue = false;
-  /** The latest one is damaged: the next takes its place, though it be of the same entry. */
+  /** True if the latest snapshot is damaged. The next one replaces it, even if it has the same index. */
   #replaces = false;
-  /** The applied entry after which a failed one is tried again; null when none failed. */
+  /** The applied index at which a failed snapshot is retried, or null if no retry is pending. */
   #retryAt: Index | null = null;
   #retryAfterEntries = 1;
-  /** Of the one that another took the place of, until one succeeds. */
+  /**
+   * The index of the last snapshot that was superseded by another while being written. Reset when a snapshot
+   * succeeds.
+   */
   #supersededAt: Index | null = null;
-  /** Who asked for the next one. */
+  /** The callers waiting for the next snapshot. */
   #waiters: SnapshotWaiter[] = [];
-  /** Of the last one begun or installed. */
+  /** The index of the last snapshot that was started or installed. */
   #sinceIndex: Index = 0;
   #bytesSince = 0;
 
-  /** @param snapshot - the state machine's; null when it has none: then no snapshot is ever taken. */
+  /**
+   * @param snapshot - The state machine's `snapshot()`, or null if it has none, in which case no snapshot is
+   *   ever taken.
+   */
   constructor(
     snapshot: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | null,
     policy: SnapshotPolicy,
@@ -70,19 +77,22 @@ export class SnapshotTaker {
     this.#failed = failed;
   }
 
-  /** The first entry that the log keeps behind a snapshot of `index`. */
+  /** Returns the index of the first entry that the log keeps after a snapshot at `index`. */
   keepFrom(index: Index): Index {
     return Math.max(1, index - (this.#policy.keepEntries ?? KEEP_ENTRIES) + 1);
   }
 
   begin(boot: SnapshotTakerBoot): void {
     this.#boot = boot;
-    // Opening read all of the latest.
+    // Opening the storage verified the latest snapshot in full, so it needs no replacement.
     this.#replaces = false;
     this.#takeIfPossible();
   }
 
-  /** The storage is gone: what was being written is taken anew with the next boot. */
+  /**
+   * Called when the storage closes. A snapshot that was being written is taken again after the storage
+   * reopens.
+   */
   end(): void {
     this.#boot = null;
     if (this.#writing === null) return;
@@ -93,13 +103,13 @@ export class SnapshotTaker {
     this.#writing = null;
   }
 
-  /** The node stopped. */
+  /** Called when the node stops. Rejects all waiting callers with `error`. */
   stop(error: unknown): void {
     this.end();
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
   }
 
-  /** Called after each entry, before the next is touched. */
+  /** Called after each entry is applied and before the next one starts. */
   onApplied(entry: Entry): void {
     if (this.#snapshot === null) return;
     const { index } = entry;
@@ -115,10 +125,11 @@ export class SnapshotTaker {
   }
 
   /**
-   * The latest one does not read back as it was written: another is taken at once, of an entry as far on or further, as the
-   * state machine holds all that it held.
+   * Replaces the latest snapshot, which was found to be corrupt. A new one is taken at once at the same index
+   * or a later one, since the state machine still contains everything that the old one held.
    *
-   * @returns whether that is news, and whether there is a way to take one.
+   * @returns Whether this is the first report of the damage, and whether the state machine can take
+   *   snapshots.
    */
   replace(): { readonly isNews: boolean; readonly isPossible: boolean } {
     const isNews = !this.#replaces;
@@ -128,12 +139,15 @@ export class SnapshotTaker {
     return { isNews, isPossible: this.#snapshot !== null };
   }
 
-  /** Called after every drain: what kept one from being taken may be over. */
+  /** Takes a pending snapshot if it is no longer blocked. Called after every drain of the core's effects. */
   look(): void {
     this.#takeIfPossible();
   }
 
-  /** The state machine holds what this snapshot holds: whatever was wanted, this is as good. */
+  /**
+   * Called when the state machine's state equals this snapshot, which then satisfies every pending snapshot
+   * request.
+   */
   onRestored(meta: SnapshotMeta): void {
     this.#sinceIndex = meta.index;
     this.#bytesSince = 0;
@@ -144,8 +158,9 @@ export class SnapshotTaker {
   }
 
   /**
-   * The disk is nearly full. One now lets go of the entries since the last one, which is worth it where those are more
-   * than it is, and safe where it is sure to fit, grown since the last one or not.
+   * Takes a snapshot to free space on a nearly full disk, since that lets the log drop the entries since the
+   * last one. It does so only if those entries are larger than the last snapshot, and a snapshot twice that
+   * size would still fit.
    */
   makeRoom(freeBytes: number): void {
     const size = this.#boot?.core.state.snapshot?.size ?? Number.POSITIVE_INFINITY;
@@ -154,7 +169,10 @@ export class SnapshotTaker {
     this.#takeIfPossible();
   }
 
-  /** One now. Resolves once it is durable; null when there is nothing to take, or no way to. */
+  /**
+   * Takes a snapshot now and resolves once it is durable. Resolves to null if nothing has been applied or the
+   * state machine has no `snapshot()`.
+   */
   take(): Promise<SnapshotMeta | null> {
     if (this.#snapshot === null || this.#applied().index === 0) return Promise.resolve(null);
     return new Promise((resolve, reject) => {
@@ -172,12 +190,12 @@ export class SnapshotTaker {
     const { state } = boot.core;
     const { snapshot } = state;
     if (snapshot !== null && index <= snapshot.index && !(this.#replaces && index === snapshot.index)) {
-      // One that is damaged serves nobody who waits.
+      // A damaged snapshot cannot satisfy the waiting callers.
       if (!this.#replaces) this.onRestored(snapshot);
       return;
     }
-    // After a reopened storage the log may not reach up to what is applied yet, or hold other entries there:
-    // then it cannot tell the term and the configuration of that entry, and the next applied one is as good.
+    // After the storage is reopened, the log may not yet reach the applied index, or may have other entries
+    // there. The term and configuration at that index are then unknown, so wait for the next applied entry.
     const term = index <= state.settledIndex && state.restoring === null ? boot.core.termAt(index) : null;
     if (term === null) return;
 
@@ -220,11 +238,13 @@ export class SnapshotTaker {
       this.#onFailed(writing, source.failure.error);
       this.#takeIfPossible();
     } else if (!(error instanceof SnapshotMismatch)) {
-      // Still under way for `end`, which the storage's end calls: it keeps the trigger and the waiters.
+      // Leave the write marked as in progress. Closing the storage calls `end`, which preserves its trigger
+      // and waiters.
       if (this.#writing === writing) boot.storageFailed(error);
     } else if (this.#ends(writing)) {
-      // A later one is there, or another of this entry: that serves whom this one was for. A storage which says
-      // so twice in a row of one entry says nothing of the sort.
+      // The storage already has a later snapshot, or another at this index, which satisfies the waiters. If
+      // it reports this twice in a row for the same index, the report cannot be right and counts as a
+      // failure.
       if (this.#supersededAt === index) this.#onFailed(writing, error);
       else this.#waiters.unshift(...writing.waiters);
       this.#supersededAt = index;
@@ -232,7 +252,10 @@ export class SnapshotTaker {
     }
   }
 
-  /** Whoever asked is told, and may ask again; what the policy asked for is made up for. */
+  /**
+   * Rejects the waiting callers, who may try again. A snapshot that the policy requested is retried
+   * automatically.
+   */
   #onFailed({ index, isDue, waiters }: Omit<Writing, 'source'>, error: unknown): void {
     if (isDue) {
       this.#retryAt = this.#applied().index + this.#retryAfterEntries;
@@ -248,7 +271,7 @@ export class SnapshotTaker {
     this.#supersededAt = null;
   }
 
-  /** @returns false when its boot ended meanwhile. */
+  /** @returns False if the storage was closed while this snapshot was being written. */
   #ends(writing: Writing): boolean {
     if (this.#writing !== writing) return false;
     this.#writing = null;

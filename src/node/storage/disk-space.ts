@@ -6,27 +6,33 @@ export interface DiskSpaceActions {
   input(give: (now: number, core: Raft) => void): void;
   nearlyFull(event: RaftNodeEvents['disk-nearly-full'][0]): void;
   hasSpace(space: StorageSpace): void;
-  /** Whether anybody can listen: the node is open, and has not stopped. */
+  /** Whether events can reach listeners, which is so once the node is open and until it stops. */
   isHeard(): boolean;
 }
 
-/** What the storage says of its space: for the core, each boot's anew, and for whoever listens, when it changes. */
+/**
+ * Tracks the free space that the storage reports. It passes the state to the core, again after each
+ * reopening, and emits an event when the disk becomes nearly full or recovers.
+ */
 export class DiskSpace {
   readonly #actions: DiskSpaceActions;
   #last: StorageSpace | null = null;
-  /** Whether the last event about it said so. */
+  /** True if the last event emitted was `disk-nearly-full`. */
   #nearlyFullTold = false;
 
   constructor(actions: DiskSpaceActions) {
     this.#actions = actions;
   }
 
-  /** null: it has said nothing. */
+  /** The storage's latest report of its free space, or null if there has been none. */
   get last(): StorageSpace | null {
     return this.#last;
   }
 
-  /** Also while the storage is being opened: what it says holds for the boot that begins then. */
+  /**
+   * Records a report of the free space. It may arrive while the storage is being opened, and then applies to
+   * the boot that is starting.
+   */
   note(space: StorageSpace): void {
     const before = this.#last;
     this.#last = space;
@@ -35,7 +41,10 @@ export class DiskSpace {
     if (this.#actions.isHeard()) this.announce();
   }
 
-  /** With each drain too, the first of which makes up for what was said while the node was being opened. */
+  /**
+   * Emits an event if the nearly-full state differs from the last one emitted. Also called on every drain, so
+   * that the first drain emits a change that was reported while the node was opening.
+   */
   announce(): void {
     const space = this.#last;
     if (space === null || space.nearlyFull === this.#nearlyFullTold) return;
@@ -44,7 +53,9 @@ export class DiskSpace {
     else this.#actions.hasSpace(space);
   }
 
-  /** The one that runs; and that of each boot that begins. */
+  /**
+   * Passes the latest report to the running core. Also called for each new core after the storage is opened.
+   */
   tellCore(): void {
     const space = this.#last;
     if (space === null) return;
@@ -55,19 +66,21 @@ export class DiskSpace {
   }
 }
 
-/** What is wrong and what to do, for an operator. */
+/** Returns a message for the operator that describes the shortage of space and what to do about it. */
 function describeShortage({ directory, freeBytes, reserveBytes, enoughBytes }: StorageSpace): string {
   return (
     `the disk of ${directory} is nearly full: ${freeBytes} bytes are free, and ${reserveBytes} are kept in reserve. ` +
-    'This replica takes no entries, and leads only where nobody else can, until ' +
-    `${enoughBytes} are free; it loses nothing. Remove what is not needed there, enlarge the disk, or take snapshots ` +
+    'This replica accepts no entries, and acts as leader only if no other replica can, until ' +
+    `${enoughBytes} are free; no data is lost. Delete unneeded files there, enlarge the disk, or take snapshots ` +
     'more often'
   );
 }
 
 /**
- * What may go for entries that a new leader needs: a quarter of the reserve, as the rest is for what must be written in
- * any case. Where less is left, a quarter of that: each opening of the storage begins to count anew.
+ * Returns the bytes that a nearly full disk may still spend on entries that a new leader needs. This is a
+ * quarter of the reserve, because the rest is for writes that cannot be avoided. If less than the reserve is
+ * free, it is a quarter of the free space, because the allowance starts again each time the storage is
+ * opened.
  */
 export function spareOf({ freeBytes, reserveBytes }: StorageSpace): number {
   return Math.floor(Math.min(freeBytes, reserveBytes) / 4);

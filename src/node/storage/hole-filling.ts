@@ -3,16 +3,17 @@ import type { Entry, Term } from '../../raft/log/entry.ts';
 import type { LogHole } from '../../storage/contract.ts';
 import { mistakeInRepair } from '../../storage/repair-mistake.ts';
 
-/** What the log that the hole is in says of what belongs there. */
+/** The facts from the surrounding log against which entries for a hole are validated. */
 export interface AroundHole {
-  /** Of the entry before the hole; 0 when there is none. */
+  /** The term of the entry before the hole, or 0 if there is none. */
   readonly termBefore: Term;
   readonly clusterId: ClusterId | null;
 }
 
 /**
- * Whether these, as a peer gave them, can be the end of the hole: whatever the storage would not take for a repair, the
- * repairer does not hand over. Whether they are the very ones, only an honest answer tells.
+ * Whether the entries that a peer supplied are valid as the end of the hole. The repairer uses this to avoid
+ * submitting entries that the storage would refuse. It cannot prove that they are the original entries; that
+ * relies on the peer being honest.
  */
 export function fillsEnd(
   hole: LogHole,

@@ -4,10 +4,11 @@ import { StorageRefused } from '../../storage/errors.ts';
 import { openRegistry, REGISTRY } from '../../storage/log-records.ts';
 
 /**
- * A single node takes the log of its group's name, and is who the storage is. A host may have given the group another log,
- * incarnation or cluster: the node would go on with a log that was given up, or as a server that it is not.
+ * Stops a standalone node from opening a group whose log a `RaftHost` has changed. A standalone node uses the
+ * log named after its group and the storage's own identity, but a host may have given the group another log,
+ * incarnation or cluster id. The node would then continue with an abandoned log or under the wrong identity.
  *
- * @throws StorageRefused then.
+ * @throws StorageRefused if the host's registry shows such a change.
  */
 export async function refuseHostedLog(instance: StorageInstance, group: GroupId): Promise<void> {
   if (group === REGISTRY || instance.groups?.includes(REGISTRY) !== true) return;
@@ -19,6 +20,6 @@ export async function refuseHostedLog(instance: StorageInstance, group: GroupId)
   if (isInPlace && record.incarnation === null && record.clusterId === clusterId) return;
   throw new StorageRefused(
     'wrong-options',
-    `replica ${id}: the storage is a host's, which alone knows what became of group ${group} there. Open it with \`RaftHost\`.`,
+    `replica ${id}: the storage belongs to a host, and only the host knows the current state of group ${group} in it. Open it with \`RaftHost\`.`,
   );
 }

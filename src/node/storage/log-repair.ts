@@ -10,31 +10,45 @@ import type { Boot } from '../boot.ts';
 import { RepairSource } from './repair-source.ts';
 import { Repairer, type RepairFailure } from './repairer.ts';
 
-/** What is missing of a replica's log, and how it comes back; docs/damage.md. */
+/** Describes what is missing from a replica's log and the progress of its repair. See docs/damage.md. */
 export interface DamageStatus {
-  /** What was found when the storage was opened; null when that was at an earlier opening. */
+  /**
+   * A description of the damage found when the storage was opened, or null if it was found at an earlier
+   * opening.
+   */
   readonly report: string | null;
-  /** Not filled by peers; a leader's log may have overwritten them. */
+  /**
+   * The missing ranges that peers have not supplied. Replication from a leader may since have overwritten
+   * them.
+   */
   readonly holes: readonly LogHole[];
-  /** Entries up to here may have been acknowledged, and not all of them are held. */
+  /**
+   * The log position up to which this replica may have acknowledged entries, some of which it no longer has.
+   */
   readonly missing: MissingEntries | null;
-  /** Peers are asked; false: what is missing comes with a leader's log. */
+  /**
+   * True while the missing entries are requested from peers. False if they are left to normal replication
+   * from a leader.
+   */
   readonly repairing: boolean;
-  /** From peers, since the storage was opened. */
+  /** The number of entries that peers have supplied since the storage was opened. */
   readonly repairedEntries: number;
-  /** Why the last request to a peer brought nothing. */
+  /** For each peer, the reason why the last repair request to it returned no entries. */
   readonly failures: readonly { readonly peer: NodeId; readonly reason: RepairFailure }[];
 }
 
-/** How a damaged log became whole. */
+/** Describes how a damaged log was repaired. */
 export interface LogRepaired {
-  /** What had been found; null when that was at an earlier opening. */
+  /** A description of the damage that was found, or null if it was found at an earlier opening. */
   readonly report: string | null;
-  /** `leader`: peers did not have all of it, or it was the end of the log that was missing. */
+  /**
+   * The source of the repair. It is `leader` if peers did not have all the entries or if the end of the log
+   * was missing.
+   */
   readonly by: 'peers' | 'leader';
-  /** That peers gave. */
+  /** The number of entries that peers supplied. */
   readonly entries: number;
-  /** Those who gave them. */
+  /** The peers that supplied entries. */
   readonly peers: readonly NodeId[];
 }
 
@@ -44,11 +58,11 @@ export interface LogRepairSettings {
   readonly random: Random;
 }
 
-/** What the replica's loop does for it. */
+/** The callbacks that the replica's event loop provides to `LogRepair`. */
 export interface LogRepairActions {
   input(give: (now: number) => void): void;
   send(envelope: Envelope): void;
-  /** Whom this replica knows of besides the members of its configuration. */
+  /** Returns the nodes that this replica knows of besides the members of its configuration. */
   others(): readonly { readonly id: NodeId }[];
   found(damage: LogDamage): void;
   covered(covered: CoveredDamage): void;
@@ -58,8 +72,9 @@ export interface LogRepairActions {
 }
 
 /**
- * What a boot does about damaged logs: it repairs its own from the others, gives them what theirs lack, and tells
- * what is found and when it is over. What a replica may say and do meanwhile is the core's.
+ * Handles log damage during one boot (one opening of the storage). It repairs the local log from other
+ * replicas, serves their repair requests, and reports when damage is found and when it is repaired. The core
+ * decides what a damaged replica may do in the meantime.
  */
 export class LogRepair {
   readonly #boot: Boot;
@@ -71,7 +86,7 @@ export class LogRepair {
   #gained = 0;
   #filled = false;
   #begun = false;
-  /** The log was damaged when it was opened, and was not seen whole since. */
+  /** True if the log was damaged when it was opened and has not been seen intact since. */
   #isDamaged: boolean;
 
   constructor(boot: Boot, settings: LogRepairSettings, actions: LogRepairActions) {
@@ -104,7 +119,7 @@ export class LogRepair {
     );
   }
 
-  /** null for a log that is whole. */
+  /** The current state of the damage and its repair, or null if the log is intact. */
   get damage(): DamageStatus | null {
     if (!this.#isDamaged) return null;
     const { state } = this.#boot.core;
@@ -118,7 +133,10 @@ export class LogRepair {
     };
   }
 
-  /** Called after every drain; the first time the peers' addresses are told. */
+  /**
+   * Called after every drain of the core's effects. The first call starts the repair, because by then the
+   * transport has the peers' addresses.
+   */
   look(): void {
     if (!this.#begun) this.#begin();
     if (!this.#isDamaged) return;
@@ -137,7 +155,7 @@ export class LogRepair {
     this.#repairer.stop();
   }
 
-  /** @returns whether the envelope was about the repair of a log, and is done with. */
+  /** @returns True if the envelope was a repair message and has been handled. */
   receive(envelope: Envelope): boolean {
     const { from, message } = envelope;
     if (message.kind === 'RepairRequest') {
@@ -159,7 +177,10 @@ export class LogRepair {
     if (this.#isDamaged) this.#repairer.start();
   }
 
-  /** It need not know which incarnation it speaks to: who has the anchor has the rest, whoever it is. */
+  /**
+   * Whether the envelope is addressed to this replica. The sender need not name an incarnation: by Log
+   * Matching, any replica that has the anchor entry has the same entries before it.
+   */
   #isForThis({ clusterId, group, from, to }: Envelope): boolean {
     const { self, core } = this.#boot;
     const isNamed = to.id === self.id && (to.incarnation === null || to.incarnation === self.incarnation);
@@ -167,7 +188,7 @@ export class LogRepair {
     return isNamed && isOfCluster && group === this.#settings.group && from.id !== self.id;
   }
 
-  /** What is written of it is durable, too. */
+  /** Whether the log is still marked incomplete, in memory or in the durable hard state. */
   #isIncomplete(): boolean {
     const { hardState, durable } = this.#boot.core.state;
     return hardState.missing !== undefined || durable.hardState.missing !== undefined;
@@ -175,9 +196,9 @@ export class LogRepair {
 
   #peers(): NodeId[] {
     const { leader, configurations } = this.#boot.core.state;
-    // The one before as well: the latest may be known to this replica alone.
+    // Include the previous configuration, because only this replica may know the latest one.
     const listed = configurations.slice(-2).flatMap(({ configuration }) => members(configuration));
-    // The log that is left may name nobody.
+    // The remaining log may contain no configuration, so also use the last known one.
     const { damage } = this.#boot.log.recovered;
     const lastKnown = damage?.configuration === undefined ? [] : members(damage.configuration);
     const known = [...(leader === null ? [] : [leader]), ...listed, ...lastKnown, ...this.#actions.others()];

@@ -6,19 +6,21 @@ import { type LostPromises, StorageRefused } from '../../storage/errors.ts';
 
 export interface OthersSettings {
   readonly id: NodeId;
-  /** Who founded the cluster, and whom to ask to be let in: others it may still know when its log tells of nobody. */
+  /** The bootstrap and join lists, which name other replicas even when the log no longer does. */
   readonly bootstrap: readonly BootstrapMember[] | null;
   readonly join: readonly BootstrapMember[] | null;
 }
 
 /**
- * Opens a storage. One whose promises are lost is kept aside, and this replica comes back as another server under its
- * id, which asks the others to let it in: a wiped replica (docs/identity.md). To all others that looks as if the old
- * one had crashed for good, so it costs nobody more than that would, however many are struck at once.
+ * Opens a storage. If its durable Raft state is lost, the storage is quarantined and this replica restarts as
+ * a new server under the same id and asks to join, like a wiped replica (docs/identity.md). To the others
+ * this looks like a permanent crash of the old server, so it is no worse than one, however many replicas are
+ * affected at once.
  *
- * It is not done where there are no others to ask, or none that would have what this one had: it would help nobody.
+ * The storage is not quarantined if there are no other replicas to ask, or none that would have its data,
+ * because that would not help.
  *
- * @throws StorageRefused, and whatever else the storage throws.
+ * @throws StorageRefused, and any other error that the storage throws.
  */
 export async function openStorage(
   storage: Storage,
@@ -36,7 +38,7 @@ export async function openStorage(
   }
 }
 
-/** null where it is to be put aside. */
+/** Returns the reason why the storage must be left in place, or null if it should be quarantined. */
 function whyItStays(
   { configurations }: LostPromises,
   { id, bootstrap, join }: OthersSettings,
@@ -46,13 +48,13 @@ function whyItStays(
     const { voters, outgoing } = configuration ?? emptyConfiguration;
     if (voters.length === 0 || [...voters, ...outgoing].some(isAnother)) continue;
     return (
-      'As far as its log can be read this replica is the only voter, so nobody else has what was in it. It was left ' +
-      'as it is.'
+      'According to the readable part of its log, this replica is the only voter, so no other replica has its data. The storage was left ' +
+      'unchanged.'
     );
   }
   if ((join ?? bootstrap ?? []).some(isAnother)) return null;
   return (
-    'Neither `bootstrap` nor `join` names another member that could be asked to let it in again, so it was left as ' +
-    'it is. Where there are others, name them in `join`, and it comes back from them.'
+    'Neither `bootstrap` nor `join` names another member that could readmit this replica, so the storage was left ' +
+    'unchanged. If there are other members, list them in `join`, and the replica will recover from them.'
   );
 }

@@ -3,10 +3,11 @@ import { REGISTRY } from '../../storage/log-records.ts';
 import type { Boot } from '../boot.ts';
 
 /**
- * Why the storage of this boot must not be emptied; null: it may be.
+ * Returns the error that explains why this storage must not be wiped, or null if it may be.
  *
- * That a replica has to become another server is judged by the log of its group, but a storage is emptied whole. With a misspelled
- * group all members of a cluster find their logs empty, take the cluster for one of which nothing came, and would begin anew.
+ * A replica decides from its own group's log that it must become a new server, but wiping erases the logs of
+ * all groups. With a misspelled group name, every member would find an empty log, conclude that the cluster
+ * never started, and erase its real data.
  */
 export function refusalToEmpty({ self, instance, core }: Boot): StorageRefused | null {
   const { group } = core.state;
@@ -15,9 +16,9 @@ export function refusalToEmpty({ self, instance, core }: Boot): StorageRefused |
   const more = others.length > NAMED_MAX ? ` and ${others.length - NAMED_MAX} more` : '';
   return new StorageRefused(
     'wrong-options',
-    `replica ${self.id} serves group ${group}, and would have to empty its storage to go on there; but that also has the log of ` +
-      `${others.slice(0, NAMED_MAX).join(', ')}${more}, so it was left as it is. If \`group\` is wrong, mend it and restart. ` +
-      'If it is right, restart with an empty folder in the place of this one.',
+    `replica ${self.id} serves group ${group} and would have to wipe its storage to continue in it, but the storage also contains the log of ` +
+      `${others.slice(0, NAMED_MAX).join(', ')}${more}, so it was left unchanged. If \`group\` is wrong, correct it and restart. ` +
+      'If it is right, restart with an empty directory instead of this one.',
   );
 }
 

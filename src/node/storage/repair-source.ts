@@ -5,9 +5,9 @@ import type { RaftState } from '../../raft/state.ts';
 import type { LogStorage } from '../../storage/contract.ts';
 import { EntriesGone } from '../../storage/errors.ts';
 
-/** Entries looked through for one answer, however small they are. */
+/** The most entries that are considered for one response, however small they are. */
 const ENTRIES_MAX = 4096;
-/** Answers under way, to all peers together. */
+/** The most responses that may be in progress at once, across all peers. */
 const UNDER_WAY_MAX = 8;
 
 export interface RepairSourceActions {
@@ -16,8 +16,9 @@ export interface RepairSourceActions {
 }
 
 /**
- * Gives other replicas the entries that their disks lost, whatever the role of this one, and even while its own log is
- * damaged. One request of a peer at a time, the rest is dropped: who gets no answer asks somebody else, or again.
+ * Serves other replicas the entries that their disks lost, regardless of this replica's role and even while
+ * its own log is damaged. It handles one request per peer at a time and drops the rest. A requester that gets
+ * no response retries or asks another peer.
  */
 export class RepairSource {
   readonly #log: Pick<LogStorage, 'read' | 'termAt'>;
@@ -27,7 +28,7 @@ export class RepairSource {
   readonly #underWay = new Set<NodeId>();
   #stopped = false;
 
-  /** @param bytesMax - of entries in one answer, whatever is asked for. */
+  /** @param bytesMax - The limit on the bytes of entries in one response, whatever the request asks for. */
   constructor(
     log: Pick<LogStorage, 'read' | 'termAt'>,
     state: { readonly log: Pick<RaftState['log'], 'floorIndex'> },
@@ -63,8 +64,8 @@ export class RepairSource {
     const { requestId } = request;
     const before = this.#refusal(request);
     const entries = before === null ? await this.#readEnd(request) : [];
-    // While they were read the log may have been cut and written anew. What is in it now, by index and term, is what
-    // was read: no two entries share both.
+    // The log may have been truncated and rewritten during the read. If it still has the same terms at these
+    // indexes, the entries are unchanged, because index and term identify an entry.
     const isHeld = entries.length > 0 && entries.every(({ index, term }) => this.#log.termAt(index) === term);
     const reason = before ?? this.#refusal(request) ?? (isHeld ? null : 'not-held');
     return reason === null
@@ -80,8 +81,9 @@ export class RepairSource {
   }
 
   /**
-   * As many entries that end at `to` as fit. The storage reads forward, so how many that are is guessed: as many as
-   * the last try began with, but at most half of them. Empty when they are gone.
+   * Reads a run of entries that ends at `to` and fits the size limit, or returns none if they are gone. The
+   * storage reads only forwards, so the count is found by trial: each retry uses the number of entries that
+   * the last read returned, but at most half the previous count.
    */
   async #readEnd({ from, to, bytesMax }: RepairRequest): Promise<Entry[]> {
     let count = this.#heldBefore({ from, to });
@@ -101,7 +103,7 @@ export class RepairSource {
     return [];
   }
 
-  /** How many entries in a row that end at `to` are held: this log may have holes too. */
+  /** Counts the consecutive entries ending at `to` that this log has, since it may have holes too. */
   #heldBefore({ from, to }: { readonly from: number; readonly to: number }): number {
     const least = Math.max(from, this.#state.log.floorIndex + 1, to - ENTRIES_MAX + 1);
     let first = to;

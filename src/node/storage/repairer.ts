@@ -8,10 +8,12 @@ import type { RaftState } from '../../raft/state.ts';
 import type { LogHole, LogStorage, RecoveredLog } from '../../storage/contract.ts';
 import { fillsEnd } from './hole-filling.ts';
 
-/** What the last answer of a peer was worth. */
+/** The reason why a repair request to a peer returned no usable entries. */
 export type RepairFailure = RepairRefusal | 'no-answer' | 'wrong-answer';
 
-/** Requests whose answers are still waited for: enough for rounds of many peers, each of which is slow. */
+/**
+ * The most requests whose responses are still accepted. It allows for several rounds over many slow peers.
+ */
 const ASKED_MAX = 256;
 
 export interface RepairerSettings {
@@ -20,49 +22,51 @@ export interface RepairerSettings {
   readonly state: Pick<RaftState, 'repairing' | 'leader' | 'clusterId' | 'options' | 'stall'>;
   readonly clock: Clock;
   readonly random: Random;
-  /** Who may hold what is missing, at this moment. */
+  /** Returns the peers that may currently have the missing entries. */
   peers(): readonly NodeId[];
 }
 
 export interface RepairerActions {
   send(to: NodeId, request: RepairRequest): void;
-  /** Entries of a peer are durable here. */
+  /** Called when entries from a peer have become durable in the local log. */
   gained(from: NodeId, count: number): void;
-  /** Nothing is missing any more. */
+  /** Called when the last hole has been filled and the log is intact. */
   repaired(log: RecoveredLog): void;
-  /** Nobody who answers has it, and the leader is one of them. */
+  /** Called when no peer that responded has the entries, and the leader is one of those peers. */
   abandoned(): void;
   storageFailed(error: unknown): void;
 }
 
 /**
- * Fills the holes of a log from other replicas, the last hole first and each from its end to its beginning: so the log
- * before the first hole, which the core works with, stays what it is until all of it is held. It asks one peer after
- * another, the one that gave something last first, and goes on for ever while nothing else helps: what is missing may
- * have been acknowledged, and whoever has it may be away. Only where there is a leader, and it says that it does not
- * have it either, is all from the first hole on left to the leader's log.
+ * Fills the holes in a log from other replicas. It starts with the last hole and fills each one from its end
+ * backwards, so the log before the first hole, which the core uses, stays unchanged until the repair is
+ * complete. It asks one peer at a time, starting with the one that last supplied entries. It retries
+ * indefinitely, because the missing entries may have been acknowledged and the replica that has them may be
+ * down. Only if a leader reports that it lacks them too is everything from the first hole on left to
+ * replication from that leader.
  *
- * While the disk is nearly full it waits as well, once it has written what can be spared.
+ * While the disk is nearly full, the repair pauses once it has used up the spare bytes.
  */
 export class Repairer {
   readonly #settings: RepairerSettings;
   readonly #actions: RepairerActions;
   #holes: readonly LogHole[];
-  /** Not asked yet in this round. */
+  /** The peers that have not been asked yet in this round. */
   #left: NodeId[] = [];
   /**
-   * Whom, by the number of the request, for the present end of the hole; the latest. Late answers are as good as others,
-   * be they of an earlier round: a slow disk must not be asked in vain for ever.
+   * The peer that each recent request for the current end of the hole went to, by sequence number. Late
+   * responses are accepted, even from an earlier round; otherwise a peer with a slow disk could never
+   * succeed.
    */
   readonly #asked = new Map<number, NodeId>();
-  /** Who said in this round that it does not have it. */
+  /** The peers that responded in this round that they do not have the entries. */
   readonly #withoutIt = new Set<NodeId>();
   readonly #failures = new Map<NodeId, RepairFailure>();
   #lastSequence = 0;
-  /** The request whose answer, or time, moves the round on; null between two rounds. */
+  /** The sequence number of the request whose response or timeout advances the round. Null between rounds. */
   #awaited: number | null = null;
   #lastGiver: NodeId | null = null;
-  /** Of entries, written since the disk is nearly full. */
+  /** The bytes of entries written since the disk became nearly full. */
   #bytesSpent = 0;
   #timer: TimerHandle | null = null;
   #ended = false;
@@ -73,12 +77,12 @@ export class Repairer {
     this.#holes = settings.log.recovered.damage?.holes ?? [];
   }
 
-  /** What is still missing. */
+  /** The ranges that are still missing. */
   get holes(): readonly LogHole[] {
     return this.#holes;
   }
 
-  /** Why the last request to a peer brought nothing, by peer. */
+  /** For each peer, the reason why the last request to it returned no entries. */
   get failures(): ReadonlyMap<NodeId, RepairFailure> {
     return this.#failures;
   }
@@ -116,7 +120,7 @@ export class Repairer {
   #beginRound(): void {
     this.#withoutIt.clear();
     const peers = this.#settings.peers();
-    // Not everybody's first choice shall be the same.
+    // Without a previous supplier, start at a random peer so that replicas do not all ask the same one first.
     const first =
       this.#lastGiver !== null && peers.includes(this.#lastGiver)
         ? peers.indexOf(this.#lastGiver)
@@ -179,7 +183,9 @@ export class Repairer {
     this.#arm(random.integer(electionTimeoutMinMs, electionTimeoutMaxMs), () => this.#beginRound());
   }
 
-  /** How much may be written. */
+  /**
+   * Returns how many bytes of entries may still be written. This is unlimited unless the disk is nearly full.
+   */
   #room(): number {
     const { stall } = this.#settings.state;
     if (!stall.diskNearlyFull) this.#bytesSpent = 0;
@@ -203,7 +209,10 @@ export class Repairer {
     );
   }
 
-  /** @param log - what is missing now; null when the core wrote over the hole meanwhile. */
+  /**
+   * @param log - The state of the log after the write, or null if the core overwrote the hole in the
+   *   meantime.
+   */
   #onWritten(from: NodeId, count: number, log: RecoveredLog | null): void {
     this.#holes = log?.damage?.holes ?? [];
     if (log !== null) this.#actions.gained(from, count);
