@@ -15,18 +15,21 @@ import { beginningOf } from '../storage/offline/recovered-log.ts';
 import { identityIn, type OpenedCopy, withCopy } from '../storage/offline/survivor.ts';
 import { GroupRegistry } from './group-registry.ts';
 
-/** What is left of its identity once it was moved. */
+/** The name to which the source directory's identity file is renamed once the group has been moved. */
 const ADOPTED = 'adopted';
 
 export interface AdoptOptions {
-  /** A member's directory that `restoreBackup` or `recoverCluster` made, and on which no replica was started. It is gone afterwards. */
+  /**
+   * A member's directory that `restoreBackup` or `recoverCluster` created, and on which no replica has been
+   * started. It is deleted afterwards.
+   */
   readonly made: string;
-  /** The directory of the same member's stopped `RaftHost`. */
+  /** The directory of the same member's `RaftHost`, which must be stopped. */
   readonly into: string;
-  /** Whether what the directory has of that group may go. Default false. */
+  /** Whether to replace the data that `into` already has for this group. Default false. */
   readonly replace?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** The machine's own by default; a simulation brings its own. */
+  /** The platform interfaces to use. The default is the real machine's; a simulation supplies its own. */
   readonly doors?: StorageDoors | undefined;
 }
 
@@ -34,23 +37,27 @@ export interface AdoptedGroup {
   readonly group: GroupId;
   readonly id: NodeId;
   readonly clusterId: ClusterId;
-  /** Something of the group was there, and went for it. */
+  /** True if the host already had data for this group, which was replaced. */
   readonly hasReplaced: boolean;
 }
 
 /**
- * Moves a restored or recovered group into a directory that holds others, which stay as they are.
+ * Moves a restored or recovered group into a host's directory, leaving the host's other groups unchanged.
  *
- * Its log is written under a name that no log ever had, and noted as one that nobody needs; once all of it is durable, one more note
- * makes it the group's. So a crash leaves the group as it was, and what was begun is cleared when the host opens the directory. The member is
- * who it was made to be: the note has its incarnation, as of any replica that is another server than the storage.
+ * The group's log is written under a name that was never used, and is first registered as unused. Once all of
+ * it is durable, one more registry entry makes it the group's log. A crash therefore leaves the group as it
+ * was, and the partial log is cleared when the host opens the directory. The member keeps the identity that
+ * it was restored with: the registry records its incarnation, as for any replica whose incarnation differs
+ * from the storage's.
  *
- * @throws RecoveryRefused: `wrong-options`, `target-exists`, `in-use`, `nothing-to-recover`, `damaged`, `unreadable`.
- * @throws the signal's reason; StorageFailed and errors of the disk.
+ * @throws RecoveryRefused: `wrong-options`, `target-exists`, `in-use`, `nothing-to-recover`, `damaged`,
+ *   `unreadable`.
+ * @throws The signal's reason, StorageFailed, or a disk error.
  */
 export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
   const { replace = false, signal, doors = nodeStorageDoors() } = options;
-  // As shells complete them, or `.`: what is made beside one must not be made within.
+  // Normalize paths such as `dir/` and `.`, so that the scratch directory is created next to the source and
+  // not inside it.
   const [made, into] = [resolve(options.made), resolve(options.into)];
   const before = await adoptedBefore(doors, made, into);
   if (before !== null) return before;
@@ -64,7 +71,7 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
   }
   return withLocks(doors, [made], async () => {
     const scratch = `${made}.partial`;
-    // None but a run that was killed can have left it.
+    // An existing scratch directory can only be left over from a run that was killed.
     await removeFolder(doors.disk, scratch);
     const adopted = await withCopy(made, member, { doors, scratch, signal, group: undefined }, (copy) =>
       withHome(into, home, doors, (storage) => adopt(copy, { storage, into, replace, signal })),
@@ -75,8 +82,9 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
 }
 
 /**
- * Started as well, it would be the same server twice. Without its identity it is none; under another name that stays to the
- * last, so that a run which is killed here can be told again.
+ * Removes the source directory, which would duplicate the server if it were started too. The identity file is
+ * renamed first, so that the directory cannot be opened, and is deleted last, so that a run that is killed
+ * here can be repeated.
  */
 async function forget(disk: Disk, made: string): Promise<void> {
   await disk.rename(`${made}/identity`, `${made}/${ADOPTED}`);
@@ -90,7 +98,10 @@ async function clear(disk: Disk, made: string): Promise<void> {
   await removeFolder(disk, made);
 }
 
-/** By a run that was killed while it removed what it had moved; null: there was none. */
+/**
+ * Finishes an earlier run that was killed while removing the source directory, and returns its result.
+ * Returns null if there was no such run.
+ */
 async function adoptedBefore(doors: StorageDoors, made: string, into: string): Promise<AdoptedGroup | null> {
   const names = await namesIn(doors.disk, made).catch(() => null);
   if (names?.includes(ADOPTED) !== true) return null;
@@ -101,7 +112,10 @@ async function adoptedBefore(doors: StorageDoors, made: string, into: string): P
     (await GroupRegistry.open(storage)).groupOf(incarnation),
   );
   if (group === null) {
-    throw new RecoveryRefused('wrong-options', `${made} was moved into another directory than ${into}`);
+    throw new RecoveryRefused(
+      'wrong-options',
+      `${made} was already moved into a directory other than ${into}`,
+    );
   }
   await clear(doors.disk, made);
   return { group, id, clusterId, hasReplaced: false };
@@ -121,25 +135,25 @@ async function adopt(
   const { group, hardState, configuration } = held;
   const { id, incarnation, clusterId } = identity;
   if (clusterId === null)
-    throw new RecoveryRefused('nothing-to-recover', 'the group belongs to no cluster yet');
+    throw new RecoveryRefused('nothing-to-recover', 'the group does not belong to a cluster yet');
   const logs = storage.groups;
   if (!logs.includes(REGISTRY)) {
-    // A single node would look for its group where it always was, and go on as who it was.
+    // A standalone node ignores the registry, so it would continue with the group's old log and identity.
     throw new RecoveryRefused(
       'wrong-options',
-      `${into} is no folder of a RaftHost. Start the replica on the folder that was made, or open ${into} with a RaftHost first`,
+      `${into} is not a RaftHost directory. Start the replica on the restored directory, or open ${into} with a RaftHost first`,
     );
   }
   const registry = await GroupRegistry.open(storage);
   const isLeftHere = logs.includes(group) && !registry.isTaken(group);
   const left: LogRecord = { group, log: group, use: 'live', incarnation: null, clusterId: null };
   const before = registry.find(group) ?? (isLeftHere ? left : null);
-  // A run that was killed before it could remove what it had moved.
+  // An earlier run adopted the group but was killed before it removed the source directory.
   if (before?.incarnation === incarnation) return { group, id, clusterId, hasReplaced: false };
   if (before !== null && !replace) {
     throw new RecoveryRefused(
       'target-exists',
-      `${into} holds group ${group} already. To put this in its place, say so: what it holds of the group is removed then`,
+      `${into} already holds group ${group}. Set the replace option to delete its data for that group and adopt this one`,
     );
   }
   const log = registry.isTaken(group) || isLeftHere ? registry.freeName(group) : group;
@@ -179,11 +193,15 @@ async function knownIdentity(doors: StorageDoors, directory: string): Promise<Id
   throw new RecoveryRefused('damaged', `${directory}: its identity file is damaged`);
 }
 
-/** Opened once, when it was made. @throws RecoveryRefused */
+/**
+ * Checks that the directory has been opened only once, when it was created.
+ *
+ * @throws RecoveryRefused
+ */
 function refuseUnlessNew(directory: string, { boot }: IdentityRecord): void {
   if (boot === 1) return;
   throw new RecoveryRefused(
     'wrong-options',
-    `${directory} was opened since it was made: a replica may have voted there. Restore or recover the group anew.`,
+    `${directory} has been opened since it was created, so a replica may have voted with it. Restore or recover the group again.`,
   );
 }

@@ -2,7 +2,10 @@ import type { AcceptClient, ClientChannel } from '../transport/client-channel.ts
 
 const WHY = 'this replica of the group is closed';
 
-/** The clients of one group at an endpoint that goes on when the group is closed. */
+/**
+ * Tracks one group's client connections, so that they can be closed with the group while the shared endpoint
+ * stays open.
+ */
 export class GroupClients {
   readonly #channels = new Set<ClientChannel>();
   #isClosed = false;

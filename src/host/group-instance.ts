@@ -12,19 +12,22 @@ import type { LogRecord } from '../storage/log-records.ts';
 import { DEFAULT_GROUP, type SharedInstance } from './shared-instance.ts';
 
 export interface GroupInstanceActions {
-  /** The group `default` belongs to a cluster now. */
+  /** Called when the group `default` has adopted a cluster id. */
   identityChanged(): void;
   left(): void;
 }
 
-/** One open of a storage that is shared, as the replica of one group sees it. */
+/** One group's view of an open shared storage. */
 export class GroupInstance implements StorageInstance {
   readonly failed: Promise<StorageFailed>;
   readonly #shared: SharedInstance;
   readonly #log: LogStorage;
   readonly #actions: GroupInstanceActions;
   #record: LogRecord;
-  /** The instance may get a later one, for the sake of others. */
+  /**
+   * The boot number when this view was opened. The shared instance may later take a higher one on behalf of
+   * other groups.
+   */
   readonly #boot: number;
   readonly #statsBefore: StorageStats;
   #closing: Promise<void> | null = null;
@@ -70,7 +73,7 @@ export class GroupInstance implements StorageInstance {
     return this.#shared.storage.snapshots(this.#record.log);
   }
 
-  /** Of the storage as a whole, since this was opened. */
+  /** Returns the statistics of the entire shared storage, counted since this view was opened. */
   stats(): StorageStats {
     const now = this.#shared.storage.stats();
     const before = this.#statsBefore;

@@ -12,27 +12,33 @@ import {
 } from '../storage/log-records.ts';
 
 /**
- * Which group uses which log of a storage, and who each replica is: the cluster that it belongs to, and its incarnation where that is
- * another than the storage's.
+ * Records which log of a shared storage each group uses, and each replica's identity: its cluster id, and its
+ * incarnation if that differs from the storage's.
  *
- * It is a log like the others, in the same storage: so it is durable by the same syncs, its damage is found in the same way, and every
- * storage that keeps logs can keep it. Each entry is a list of records; of one log the latest counts. All that is durable soon stands in a
- * snapshot as well, which stands in for entries that the disk loses.
+ * The registry is an ordinary log in the same storage. It is made durable by the same syncs, its corruption
+ * is detected in the same way, and any storage that can hold logs can hold it. Each entry is a list of
+ * records, and the latest record for a log wins. Durable records are soon copied into a snapshot too, which
+ * covers for entries that the disk loses.
  */
 export class GroupRegistry {
   #log: LogStorage;
   #boot: number;
   readonly #records: LogRecords;
-  /** Logs that may be there without a record: found at the opening, or used since by a group that has no cluster yet. */
+  /**
+   * The names of logs that may exist without a record, because they were found at opening or are used by a
+   * group that has no cluster yet.
+   */
   readonly #unnoted: Set<GroupId>;
   readonly #snapshots: SnapshotStorage;
-  /** The latest; null: there is none. */
+  /** The registry's latest snapshot, or null if there is none. */
   #snapshot: SnapshotMeta | null;
   #lastIndex: number;
   #writes = 0;
-  /** Notes that are not durable. */
+  /** The number of registry entries that are not durable yet. */
   #underWay = 0;
-  /** The snapshot that is being written, and those that have to follow. */
+  /**
+   * The running task that writes snapshots until the latest covers every entry, or null if none is running.
+   */
   #keeping: Promise<void> | null = null;
 
   private constructor(instance: StorageInstance, { log, records, snapshots, snapshot }: OpenedRegistry) {
@@ -45,7 +51,10 @@ export class GroupRegistry {
     this.#lastIndex = log.recovered.lastIndex;
   }
 
-  /** @throws StorageRefused (`damaged`) when it is not whole: nobody knows then who the replicas are. */
+  /**
+   * @throws StorageRefused (`damaged`) if the registry is damaged, because the replicas' identities are then
+   *   unknown.
+   */
   static async open(instance: StorageInstance): Promise<GroupRegistry> {
     const opened = await openRegistry(instance);
     const { damage } = opened.log.recovered;
@@ -56,39 +65,41 @@ export class GroupRegistry {
     return registry;
   }
 
-  /** The one that a group uses; null when it never used any, or was removed. */
+  /** Returns the record of the log that a group uses, or null if the group has none or was removed. */
   find(group: GroupId): LogRecord | null {
     return this.#records.find(group);
   }
 
-  /** Whose replica here is that one; null: none is. */
+  /** Returns the group whose local replica has this incarnation, or null if there is none. */
   groupOf(incarnation: Incarnation): GroupId | null {
     return (
       this.#records.all.find((one) => one.use === 'live' && one.incarnation === incarnation)?.group ?? null
     );
   }
 
-  /** Logs of which nobody needs anything. */
+  /** Returns the records of logs that are no longer needed and have not been cleared yet. */
   gone(): LogRecord[] {
     return this.#records.all.filter(({ use }) => use === 'gone');
   }
 
-  /** Whether there is, or was, a log of that name. */
+  /** Whether the registry has a record of a current or former log with this name. */
   isTaken(name: GroupId): boolean {
     return this.#records.of(name) !== null;
   }
 
-  /** A name that no log ever had. */
+  /** Returns a log name for the group that has never been used. */
   freeName(group: GroupId): GroupId {
     return this.#records.freeName(group, this.#unnoted);
   }
 
-  /** A group uses the log of its own name, of which nothing is noted yet: no other may be given that. */
+  /**
+   * Reserves the name of a log that a group is using without a record, so that `freeName` never returns it.
+   */
   reserve(name: GroupId): void {
     this.#unnoted.add(name);
   }
 
-  /** All or none; durable when it resolves. */
+  /** Appends the records atomically, and resolves once they are durable. */
   async note(records: readonly LogRecord[]): Promise<void> {
     this.#records.take(records);
     this.#lastIndex += 1;
@@ -98,14 +109,14 @@ export class GroupRegistry {
     try {
       await this.#log.write({
         writeId: this.#nextWriteId(),
-        // Nobody votes here, but entries have to be of some term.
+        // The registry holds no elections, but its entries still need a term.
         ...(this.#lastIndex === 1 ? { hardState: { term: 1, votedFor: null } } : {}),
         entries: [entry],
       });
     } finally {
       this.#underWay -= 1;
     }
-    // Many groups may be founded at a time: one snapshot is for all of them.
+    // Many groups may be bootstrapped at once, so let one snapshot cover all their records.
     this.#keeping ??= this.#keepSnapshots().finally(() => {
       this.#keeping = null;
     });
@@ -114,17 +125,18 @@ export class GroupRegistry {
   #watch(instance: StorageInstance): void {
     this.#log.failed
       ?.then(() => this.#repair(instance))
-      // The next note fails as well, and has the storage opened anew.
+      // If the repair fails, the next append fails too and causes the storage to be reopened.
       .catch(() => {});
   }
 
-  /** The disk lost a part of it, of which all is known here. */
+  /** Repairs the registry's log from the records in memory after the disk has lost part of it. */
   async #repair(instance: StorageInstance): Promise<void> {
     if (instance.closeLog === undefined) return;
     await instance.closeLog(REGISTRY);
     this.#log = await instance.openLog(REGISTRY, { snapshot: this.#snapshot });
     this.#boot = instance.identity.boot;
-    // What later entries say is so still.
+    // Fill each missing entry with all current records. Replaying the later entries on top still gives the
+    // same state.
     const payload = Buffer.from(JSON.stringify(this.#records.all));
     let { damage } = this.#log.recovered;
     while (damage !== null) {
@@ -136,17 +148,23 @@ export class GroupRegistry {
     this.#watch(instance);
   }
 
-  /** Whatever comes in between, the log has all of it. */
+  /**
+   * Writes snapshots until the latest covers every entry. An interruption is harmless, because the log has
+   * all the records.
+   */
   async #keepSnapshots(): Promise<void> {
     try {
       while (this.#underWay === 0 && (this.#snapshot?.index ?? 0) < this.#lastIndex)
         await this.#keepSnapshot();
     } catch {
-      // The storage has failed, which it tells itself, or is closed. The next opening does it.
+      // The storage is closed, or has failed and reports that itself. The next opening writes the snapshot.
     }
   }
 
-  /** The log goes on from the snapshot before this one, so that either is enough. */
+  /**
+   * Writes a snapshot of all records. The log is compacted only up to the previous snapshot, so that either
+   * snapshot is enough to recover.
+   */
   async #keepSnapshot(): Promise<void> {
     const before = this.#snapshot;
     const at = { index: this.#lastIndex, term: 1, configuration: emptyConfiguration };
@@ -169,7 +187,7 @@ export class GroupRegistry {
 function damaged(report: string): StorageRefused {
   return new StorageRefused(
     'damaged',
-    `${report}. So it is not known which groups the storage holds, and who this replica is in each. Keep a copy, then ` +
-      'empty the directory: every group comes back from its other members.',
+    `${report}. It is therefore unknown which groups the storage holds and what this replica's identity is in each. Keep a copy, then ` +
+      'empty the directory so that every group recovers from its other members.',
   );
 }

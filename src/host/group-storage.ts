@@ -8,17 +8,21 @@ import type { GroupRegistry } from './group-registry.ts';
 import type { SharedInstance } from './shared-instance.ts';
 import type { SharedStorage } from './shared-storage.ts';
 
-/** Who a replica begins anew as, and what becomes of the log that it had. */
+/**
+ * The fields for the record of a replica's new incarnation. `before` is the updated record of its previous
+ * log.
+ */
 interface NewLife extends Pick<LogRecord, 'clusterId' | 'putAside'> {
   readonly before?: LogRecord;
 }
 
 /**
- * What the storage of several groups is to the replica of one: a storage of its own.
+ * Presents a shared storage to one group's replica as if it were that replica's own.
  *
- * Who the replica is says the storage, but for what may differ between groups. Each has a cluster of its own. And a replica that is to be
- * forgotten, whose promises were lost, or that was removed and comes back, is another server from then on: it has a new incarnation and a
- * new log, and in all other groups this process stays who it is.
+ * The replica's identity comes from the shared storage, except for the parts that can differ between groups.
+ * Each group has its own cluster id. A replica that is wiped, has lost its durable state, or was removed and
+ * returns becomes a new server with a new incarnation and a new log. The process keeps its identity in all
+ * other groups.
  */
 export class GroupStorage implements Storage {
   readonly #shared: SharedStorage;
@@ -37,8 +41,8 @@ export class GroupStorage implements Storage {
     try {
       const known = await this.#recordIn(instance.registry);
       if (storage.closeLog === undefined && instance.opened.has(known.log)) {
-        // It opens each log once, so all groups have to begin with another instance.
-        instance.fail(new StorageFailed(`the log of group ${this.#group} is to be opened again`));
+        // This storage can open each log only once per instance, so all groups must move to a new instance.
+        instance.fail(new StorageFailed(`the log of group ${this.#group} must be reopened`));
         return await this.open(request);
       }
       const isForgotten = request.forget === (known.incarnation ?? storage.identity.incarnation);
@@ -52,7 +56,7 @@ export class GroupStorage implements Storage {
         if (request.putAside !== true || !(error instanceof StorageRefused)) throw error;
         const { lostPromises } = error;
         if (lostPromises === null) throw error;
-        // The cluster that it was part of is the only one that it may be let into.
+        // Keep the cluster id, because the replica may be readmitted only to the cluster that it belonged to.
         const { log, clusterId } = known;
         const life: NewLife = {
           clusterId,
@@ -68,7 +72,10 @@ export class GroupStorage implements Storage {
     }
   }
 
-  /** Of one that never was here nothing is noted before it belongs to a cluster. */
+  /**
+   * Returns the record of the group's log. A group that is new to this storage is not written to the registry
+   * until it has a cluster id.
+   */
   async #recordIn(registry: GroupRegistry): Promise<LogRecord> {
     const group = this.#group;
     const known = registry.find(group);
@@ -94,7 +101,8 @@ export class GroupStorage implements Storage {
   ): Promise<StorageInstance> {
     const { storage } = instance;
     const snapshot = await storage.snapshots(record.log).latest();
-    // Whoever belongs to no cluster has never voted; but one that a single node left here belongs to that of the storage.
+    // A replica without a cluster id has never voted. However, a log left by a standalone node belongs to the
+    // storage's cluster.
     const isOutside = record.clusterId === null && storage.identity.clusterId === null;
     instance.opened.add(record.log);
     const log = await storage.openLog(record.log, { snapshot, isNew: isNew ?? isOutside });

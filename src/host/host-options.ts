@@ -9,27 +9,27 @@ import type { Storage } from '../storage/contract.ts';
 import { REGISTRY } from '../storage/log-records.ts';
 import type { Transport } from '../transport/contract.ts';
 
-/** What `RaftHost.open` takes: what the replicas of one process share. */
+/** Options for `RaftHost.open`, which all replicas in the process share. */
 export interface RaftHostOptions {
   /** This server's name in every group: 1 to 64 characters of `A-Z a-z 0-9 . _ -`. */
   readonly id: NodeId;
   readonly storage: Storage;
   readonly transport: Transport;
-  /** A pino logger; each group gets a child of it. Default: silent. */
+  /** A pino logger. Each group gets a child logger. By default nothing is logged. */
   readonly logger?: Logger | undefined;
-  /** The doors of time and randomness. Default: the machine's. */
+  /** The platform's clock and source of randomness. The default is the real machine's. */
   readonly doors?: { readonly clock: Clock; readonly random: Random } | undefined;
 }
 
 type Shared = 'id' | 'storage' | 'transport' | 'group' | 'logger' | 'doors';
 
-/** What `host.open` takes: the options of a `RaftNode`, but for what the host has. */
+/** Options for `host.open`: those of a `RaftNode`, except for the ones that the host supplies. */
 export type GroupOptions<Command, Result, Query, Answer> = Omit<
   RaftNodeOptions<Command, Result, Query, Answer>,
   Shared
 >;
 
-/** Every option there is; one that is missing here does not compile. */
+/** The names of all host options. Omitting one here is a compile error. */
 const KNOWN: Readonly<Record<keyof RaftHostOptions, true>> = {
   id: true,
   storage: true,
@@ -47,7 +47,12 @@ const OF_THE_HOST: Readonly<Record<Shared, true>> = {
   doors: true,
 };
 
-/** What is left unsaid here is said by the storage and the transport when they are opened. @throws InvalidOptions */
+/**
+ * Validates the host's options. The storage and the transport check the remaining details when they are
+ * opened.
+ *
+ * @throws InvalidOptions
+ */
 export function refuseBadHostOptions(options: RaftHostOptions): void {
   if (!isOptions(options)) {
     throw new InvalidOptions([`expected an object of options, found ${shown(options)}`]);
@@ -61,11 +66,16 @@ export function refuseBadHostOptions(options: RaftHostOptions): void {
   if (mistakes.length > 0) throw new InvalidOptions(mistakes);
 }
 
-/** All other options are the node's to check. @throws InvalidOptions */
+/**
+ * Checks that the group name is not reserved and that no host-level option is given. The node validates the
+ * other options.
+ *
+ * @throws InvalidOptions
+ */
 export function refuseBadGroup(group: GroupId, options: object = {}): void {
   const mistakes = Object.keys(options)
     .filter((name) => Object.hasOwn(OF_THE_HOST, name))
-    .map((name) => `${name}: all groups of a host have the same; give it to RaftHost.open`);
-  if (group === REGISTRY) mistakes.push(`group: ${REGISTRY} is where the host keeps account of the others`);
+    .map((name) => `${name}: this option is shared by all groups of a host; pass it to RaftHost.open`);
+  if (group === REGISTRY) mistakes.push(`group: ${REGISTRY} is reserved for the host's registry of groups`);
   if (mistakes.length > 0) throw new InvalidOptions(mistakes);
 }

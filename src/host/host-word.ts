@@ -3,11 +3,11 @@ import type { Stillness } from '../raft/rest.ts';
 
 export type Resting = ReadonlyMap<GroupId, Stillness>;
 
-/** What one host tells another. */
+/** The content of a heartbeat from one host to another. */
 export interface Word {
-  /** Groups that the sender leads, or would lead, in silence. */
+  /** The groups that the sender leads and that are quiescent, or that it offers to quiesce. */
   readonly led: Resting;
-  /** Groups in which the sender rests under the receiver. */
+  /** The groups in which the sender is a quiescent follower of the receiver. */
   readonly followed: Resting;
 }
 
@@ -17,7 +17,7 @@ export function encodeWord({ led, followed }: Word): Uint8Array {
   return Buffer.from(JSON.stringify([listed(led), listed(followed)]));
 }
 
-/** null: it is none. */
+/** Parses the body of a host heartbeat, or returns null if it is malformed. */
 export function parseWord(body: Uint8Array): Word | null {
   try {
     const [led, followed] = JSON.parse(Buffer.from(body).toString());
@@ -32,7 +32,7 @@ function restingOf(listed: readonly unknown[]): Resting {
     listed.map((one) => {
       const [group, term, index] = one as readonly unknown[];
       if (typeof group !== 'string' || !Number.isSafeInteger(term) || !Number.isSafeInteger(index))
-        throw new TypeError('no resting group');
+        throw new TypeError('malformed group in a host heartbeat');
       return [group, { term: term as number, index: index as number }];
     }),
   );

@@ -20,18 +20,22 @@ import { SharedEndpoint } from './shared-endpoint.ts';
 import { SharedStorage } from './shared-storage.ts';
 import { sharedTurns } from './shared-turns.ts';
 
-/** Events of a RaftHost, by name, with what a listener is given. What concerns one group its node tells. */
+/**
+ * The events that a `RaftHost` emits, mapping each name to its listener's arguments. Events about a single
+ * group are emitted by that group's node.
+ */
 export interface RaftHostEvents {
-  /** Something happened at the endpoint that all groups share. */
+  /** An event from the transport that all groups share. */
   transport: [event: TransportEvent];
 }
 
-/** A node of a host, whatever its commands are. */
+/** A node of a host, with any command and query types. */
 export type HostedNode = RaftNode<never, unknown, never, unknown>;
 
 /**
- * Many replicated state machines in one process. Each group has a log, a leader and members of its own, and its replica here is
- * an ordinary `RaftNode`; all of them share one storage, with its syncs, and one endpoint.
+ * Runs many replicated state machines in one process. Each group has its own log, leader and members, and its
+ * local replica is an ordinary `RaftNode`. All groups share one storage, including its syncs, and one network
+ * endpoint.
  *
  * ```ts
  * await using host = await RaftHost.open({ id, storage, transport });
@@ -43,21 +47,21 @@ export type HostedNode = RaftNode<never, unknown, never, unknown>;
 export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDisposable {
   readonly id: NodeId;
   readonly #options: RaftHostOptions;
-  /** Of all nodes. */
+  /** The clock and source of randomness that all nodes share. */
   readonly #doors: Required<NonNullable<RaftHostOptions['doors']>>;
   readonly #endpoint: SharedEndpoint;
   readonly #storage: SharedStorage;
   readonly #nodes = new Map<GroupId, HostedNode>();
-  /** Groups that are being opened or removed, until that has ended. */
+  /** The pending operation of each group that is being opened or removed. */
   readonly #busy = new Map<GroupId, Promise<unknown>>();
   #closing: Promise<void> | null = null;
 
   /**
-   * Opens the storage and begins to listen. No group is open yet.
+   * Opens the storage and starts listening. No group is open yet.
    *
-   * @throws InvalidOptions with every mistake in the options.
-   * @throws StorageRefused when the storage cannot be opened as it is.
-   * @throws TransportFailed when the transport cannot listen.
+   * @throws InvalidOptions listing every problem in the options.
+   * @throws StorageRefused if the storage cannot be opened in its current state.
+   * @throws TransportFailed if the transport cannot listen.
    */
   static async open(options: RaftHostOptions): Promise<RaftHost> {
     refuseBadHostOptions(options);
@@ -84,17 +88,22 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     );
   }
 
-  /** The replicas that are open here, by their groups. `collectMetrics({ nodes: () => host.nodes.values() })` tells their metrics. */
+  /**
+   * The replicas that are open on this host, by group. Use `collectMetrics({ nodes: () => host.nodes.values()
+   * })` to export their metrics.
+   */
   get nodes(): ReadonlyMap<GroupId, HostedNode> {
     return new Map([...this.#nodes].filter(([, node]) => isRunning(node)));
   }
 
   /**
-   * Opens this process's replica of a group, as `RaftNode.open` does, and with the same options but for those that the host has. It may be closed
-   * by itself, and opened again.
+   * Opens this process's replica of a group. It works like `RaftNode.open` and takes the same options, except
+   * for those that the host supplies. The node can be closed on its own and opened again.
    *
-   * @throws InvalidOptions, also when the group is open already; Closed.
-   * @throws StorageRefused when the log of this group cannot be opened as it is. The other groups are none the worse for it.
+   * @throws InvalidOptions if an option is invalid or the group is already open.
+   * @throws Closed if the host is closed.
+   * @throws StorageRefused if this group's log cannot be opened in its current state. Other groups are not
+   *   affected.
    */
   async open<Command, Result, Query = Anything, Answer = unknown>(
     group: GroupId,
@@ -104,9 +113,9 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     return this.#alone(group, async () => {
       const before = this.#nodes.get(group);
       if (before !== undefined && isRunning(before)) {
-        throw new InvalidOptions([`group: ${group} is open already; close its node first`]);
+        throw new InvalidOptions([`group: ${group} is already open; close its node first`]);
       }
-      // It may still be at it.
+      // The previous node may still be closing.
       await before?.close();
       const { id, logger } = this.#options;
       const node = await RaftNode.open<Command, Result, Query, Answer>({
@@ -128,8 +137,9 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   }
 
   /**
-   * Closes this process's replica of a group if it is open, and forgets all that it held, for good: its log, its snapshots and who it was.
-   * Take it out of the group before, by `changeMembership`: to the others it is a member that is gone. It may come back, as another server.
+   * Closes this process's replica of a group if it is open, and permanently deletes its log, snapshots and
+   * identity. Remove the replica from the group with `changeMembership` first; otherwise the others see it as
+   * a member that is down. It can rejoin later as a new server.
    */
   async remove(group: GroupId): Promise<void> {
     refuseBadGroup(group);
@@ -141,8 +151,9 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   }
 
   /**
-   * Closes all nodes, and then what they share. Leaders hand over first. Idempotent; it never rejects. A disk or a transport that does not answer
-   * is left behind, as `RaftNode.close` does.
+   * Closes all nodes, and then the shared storage and transport. Leaders transfer leadership first. The call
+   * is idempotent and never rejects. Like `RaftNode.close`, it stops waiting for a disk or transport that
+   * does not respond.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -162,7 +173,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       return node.close();
     };
     await Promise.all([...this.#nodes.values()].map(closeNode));
-    // What did not answer the nodes will not answer now.
+    // A storage or transport that did not respond to the nodes is unlikely to respond now, so wait only
+    // briefly.
     await unsettledAfter(this.#doors.clock, isAnswered ? CLOSE_WITHIN_MS : CLOSE_REST_WITHIN_MS, {
       transport: this.#endpoint.close(),
       storage: this.#storage.close(),
@@ -173,7 +185,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   async #alone<T>(group: GroupId, task: () => Promise<T>): Promise<T> {
     if (this.#closing !== null) throw new Closed();
     if (this.#busy.has(group)) {
-      throw new InvalidOptions([`group: ${group} is being opened or removed; wait for that`]);
+      throw new InvalidOptions([`group: ${group} is being opened or removed; wait until that has finished`]);
     }
     const busy = task();
     this.#busy.set(group, busy);

@@ -15,8 +15,9 @@ import { SharedPeers } from './shared-peers.ts';
 import { Silence } from './silence.ts';
 
 /**
- * One endpoint for the replicas of several groups. What arrives goes to the group that it names. Peers are connected once, however many
- * groups they share with this process, and handshakes tell who the storage is.
+ * One network endpoint for the replicas of several groups. Each incoming message is routed to the group that
+ * it names. A peer is connected only once, however many groups it shares with this process, and handshakes
+ * use the storage's identity.
  */
 export class SharedEndpoint {
   readonly #transport: Transport;
@@ -54,7 +55,10 @@ export class SharedEndpoint {
     return this.#transport.close();
   }
 
-  /** What a replica of that group takes for a transport of its own. It is opened once, as any other. */
+  /**
+   * Returns the transport for one group's replica, as a view of the shared endpoint. Like any transport, it
+   * can be opened only once.
+   */
   forGroup(group: GroupId): Transport {
     const shared = this.#transport;
     const clients = new GroupClients();
@@ -73,7 +77,8 @@ export class SharedEndpoint {
       get messageBytesMax() {
         return shared.messageBytesMax;
       },
-      // Who is connected is so for any group, and says nothing about this one: its messages do.
+      // `callers` is omitted, because a connection may serve any group. Only messages show that a peer knows
+      // this group.
       get callsAgainWithinMs() {
         return waitMs();
       },
@@ -84,13 +89,13 @@ export class SharedEndpoint {
         : { serveClients: (of, accept) => shared.serveClients?.(of, clients.guard(accept)) }),
       open: async (local) => {
         if (isUsed)
-          throw new TransportFailed('this transport was opened before; make a new one for every open');
+          throw new TransportFailed('this transport was already opened; create a new one for every open');
         isUsed = true;
         this.#groups.set(group, local);
         if (local.resting !== undefined) this.#resting.set(group, local.resting);
         this.#silence.watch(group);
       },
-      // That of the endpoint is the storage's.
+      // The endpoint uses the storage's identity, so a group cannot change it.
       setIdentity: () => {},
       setPeers: (peers) => {
         if (this.#groups.has(group) && this.#peers.set(group, peers)) this.#tellPeers();
@@ -107,7 +112,10 @@ export class SharedEndpoint {
     };
   }
 
-  /** In the name of a group that nobody can have: a host of an earlier release does not listen to it. */
+  /**
+   * Sends a host heartbeat. It is addressed to the reserved registry group, so a host of an earlier release
+   * ignores it.
+   */
   #speak(to: NodeId, message: HostWord): void {
     if (this.#identity === null) return;
     const { clusterId, id, incarnation, boot } = this.#identity;

@@ -3,19 +3,22 @@ import type { StorageIdentity, StorageInstance } from '../storage/contract.ts';
 import type { StorageFailed } from '../storage/errors.ts';
 import type { GroupRegistry } from './group-registry.ts';
 
-/** The group of a replica that was told none. Its cluster is the storage's own, so that a host and a single node can take each other's place. */
+/**
+ * The group of a replica that was given no `group` option. Its cluster id is also the storage's, so a host
+ * and a standalone node can open each other's directories.
+ */
 export const DEFAULT_GROUP: GroupId = 'default';
 
-/** One open of the storage that several groups use. */
+/** One opening of the storage that several groups share. */
 export class SharedInstance {
   readonly storage: StorageInstance;
   readonly registry: GroupRegistry;
-  /** The logs that were opened, by their names. */
+  /** The names of the logs that have been opened in this instance. */
   readonly opened = new Set<GroupId>();
-  /** Why every group has to open the storage anew; null while all is well. */
+  /** The failure that requires every group to reopen the storage, or null if there has been none. */
   failure: StorageFailed | null = null;
   #tellFailed: (failure: StorageFailed) => void = () => {};
-  /** Resolves then. */
+  /** Resolves with the failure when this instance fails. */
   readonly failed = new Promise<StorageFailed>((resolve) => {
     this.#tellFailed = resolve;
   });
@@ -27,9 +30,11 @@ export class SharedInstance {
   }
 
   /**
-   * Who the host is to peers and clients, which refuse one of another cluster. A storage keeps its first cluster for ever, and a new disk
-   * gets the present one of `default`. So a host whose `default` is gone, or is another cluster by now, tells none. Were it to tell the
-   * new one, hosts that adopt a restored `default` one after the other would refuse each other, in all groups.
+   * The identity that the host presents to peers and clients, which refuse a host of another cluster. A
+   * storage keeps its first cluster id forever, while a new disk gets the current id of the group `default`.
+   * A host whose `default` group was removed or now belongs to another cluster therefore presents no cluster
+   * id. If it presented the new id, hosts that adopt a restored `default` one after another would refuse each
+   * other in all groups.
    */
   get identity(): StorageIdentity {
     const { identity } = this.storage;
@@ -39,7 +44,10 @@ export class SharedInstance {
     return hasMovedOn ? { ...identity, clusterId: null } : identity;
   }
 
-  /** The storage takes the first cluster of `default`, once that is noted. A process may end between the two, so each open sees to it too. */
+  /**
+   * Copies the first cluster id of the group `default` from the registry to the storage. A process can crash
+   * between the two writes, so this also runs on every open.
+   */
   async followDefaultGroup(): Promise<void> {
     const record = this.registry.find(DEFAULT_GROUP);
     if (record === null || record.clusterId === null || record.incarnation !== null) return;

@@ -2,7 +2,10 @@ import type { GroupId } from '../raft/identity.ts';
 import type { Peer } from '../transport/contract.ts';
 
 interface Place {
-  /** How many groups look there first, and how many where else it may be. */
+  /**
+   * The number of groups that use this address as the peer's primary address. `other` counts those that use
+   * it as a fallback.
+   */
   first: number;
   other: number;
 }
@@ -10,24 +13,25 @@ interface Place {
 interface Shared {
   readonly id: Peer['id'];
   readonly incarnation: Peer['incarnation'];
-  /** By address, in the order in which they were told. */
+  /** The use counts of each address, in the order in which the addresses were added. */
   readonly places: Map<string, Place>;
 }
 
 /**
- * Whom an endpoint has to reach for all of its groups. Their lists differ for a while where somebody moves, and are the same otherwise: so
- * they are counted, and a list that brings nothing new costs next to nothing, however many groups there are.
+ * Merges the peer lists of all groups on an endpoint. The lists are usually identical and differ only while a
+ * peer is moving. Addresses are reference-counted, so a list that adds nothing new costs almost nothing,
+ * however many groups there are.
  */
 export class SharedPeers {
   readonly #lists = new Map<GroupId, readonly Peer[]>();
   readonly #pairs = new Map<string, Shared>();
   #hasChanged = false;
 
-  /** @returns whether there is somebody else to be reached, or somewhere else. */
+  /** @returns Whether the merged peers or their addresses changed. */
   set(group: GroupId, peers: readonly Peer[]): boolean {
     this.#hasChanged = false;
     const before = this.#lists.get(group) ?? [];
-    // First what is new: who is in both lists does not go in between.
+    // Count the new list first, so that a peer in both lists never drops to zero in between.
     for (const peer of peers) this.#count(peer, 1);
     for (const peer of before) this.#count(peer, -1);
     if (peers.length === 0) this.#lists.delete(group);
@@ -35,7 +39,10 @@ export class SharedPeers {
     return this.#hasChanged;
   }
 
-  /** Who is asked by its id alone stands before those who have it: some groups may know better where it is than others. */
+  /**
+   * Returns the merged list. A peer without an incarnation comes before those with the same id, because some
+   * groups may have a more recent address for it than others.
+   */
   all(): Peer[] {
     const pairs = [...this.#pairs.values()];
     const isNamed = ({ incarnation }: Shared): boolean => incarnation !== null;
@@ -69,7 +76,7 @@ export class SharedPeers {
     const place = places.get(address) ?? { first: 0, other: 0 };
     const before = place[as];
     place[as] += by;
-    // Which address comes first depends on whether anybody looks there first.
+    // The order of a peer's addresses depends on whether any group uses this one as primary.
     if (before > 0 !== place[as] > 0) this.#hasChanged = true;
     if (place.first + place.other > 0) places.set(address, place);
     else places.delete(address);

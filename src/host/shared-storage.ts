@@ -6,8 +6,8 @@ import { GroupRegistry } from './group-registry.ts';
 import { SharedInstance } from './shared-instance.ts';
 
 /**
- * A storage that one replica of each of several groups uses. It is opened once for all of them, and once again for all of them after it
- * failed as a whole: whoever asks first begins, and the others wait for that.
+ * A storage shared by the replicas of several groups. It is opened once for all of them, and reopened once
+ * for all of them after it fails. The first caller starts the opening, and the others wait for it.
  */
 export class SharedStorage {
   readonly #storage: Storage;
@@ -20,14 +20,18 @@ export class SharedStorage {
   #clearing: Promise<void> = Promise.resolve();
   #isClosed = false;
 
-  /** @param onIdentity - told who the storage is after each open, and when that changes. */
+  /** @param onIdentity - Called with the storage's identity after each open and whenever it changes. */
   constructor(storage: Storage, id: NodeId, onIdentity: (identity: StorageIdentity) => void) {
     this.#storage = storage;
     this.#id = id;
     this.#onIdentity = onIdentity;
   }
 
-  /** The instance that is open, or the next one. @throws StorageRefused and whatever else the storage throws. */
+  /**
+   * Returns the open instance, first opening a new one if there is none or it has failed.
+   *
+   * @throws StorageRefused, and any other error that the storage throws.
+   */
   async open(): Promise<SharedInstance> {
     if (this.#instance !== null && this.#instance.failure === null) return this.#instance;
     this.#opening ??= this.#openNext().finally(() => {
@@ -36,7 +40,10 @@ export class SharedStorage {
     return this.#opening;
   }
 
-  /** For as long as it is not left. It is told at once what was heard last. */
+  /**
+   * Subscribes to reports of free disk space. The listener is called at once with the latest report, if there
+   * is one.
+   */
   hearOfSpace(listener: (space: StorageSpace) => void): void {
     this.#listeners.add(listener);
     if (this.#space !== null) listener(this.#space);
@@ -50,12 +57,12 @@ export class SharedStorage {
     this.#onIdentity(identity);
   }
 
-  /** The group is not here any more. No replica of it is open. */
+  /** Deletes a group's data from this storage. The group's replica must not be open. */
   async remove(group: GroupId): Promise<void> {
     const instance = await this.open();
     const { registry, storage } = instance;
     const known = registry.find(group);
-    // Only a single node leaves a log here of which nothing is noted.
+    // A log without a registry record can only have been left by a standalone node.
     if (known === null && (storage.identity.clusterId === null || registry.isTaken(group))) return;
     const left = { group, log: group, incarnation: null, clusterId: null };
     await registry.note([{ ...(known ?? left), use: 'gone' }]);
@@ -63,7 +70,10 @@ export class SharedStorage {
     await this.clear(instance);
   }
 
-  /** Gives back the room of logs that nobody needs. What does not succeed is left to the next instance, and nobody has to wait. */
+  /**
+   * Frees the space of logs that are no longer needed. A log that cannot be cleared is left for the next
+   * instance. Callers need not await the result.
+   */
   clear(instance: SharedInstance): Promise<void> {
     this.#clearing = this.#clearing.then(async () => {
       for (const record of instance.registry.gone()) await clearLog(instance, record).catch(() => {});

@@ -8,7 +8,7 @@ import { encodeWord, parseWord, type Resting, type Word } from './host-word.ts';
 interface Led {
   readonly still: Stillness;
   readonly members: readonly NodeId[];
-  /** For how many ticks it has been idle like this. */
+  /** The number of ticks for which the group has been idle in this state. */
   ticks: number;
 }
 
@@ -25,18 +25,20 @@ interface Heard extends Word {
 }
 
 export interface SilenceActions {
-  /** The replicas that are open here. */
+  /** Returns the replicas that are open on this host. */
   replicas(): ReadonlyMap<GroupId, RestingReplica>;
   send(to: NodeId, word: HostWord): void;
 }
 
 /**
- * Idle groups send no heartbeats. One word from host to host, as often as a heartbeat, stands for those of all groups that both have
- * a replica of (raft/rest.ts).
+ * Keeps idle groups quiescent, so that they send no heartbeats of their own. One host-to-host heartbeat, sent
+ * at the normal heartbeat interval, replaces those of all groups that the two hosts share (raft/rest.ts).
  *
- * It lists the groups that its sender would lead in silence, and those in which it rests under the receiver. A leader rests when all
- * members that are there list its group, and as long as they do; a follower, as long as its leader lists it. Who hears nothing for an election timeout
- * wakes whatever rested on that. So a word may be lost, and nobody has to say that somebody is gone.
+ * A host heartbeat lists the idle groups that the sender leads, and the groups in which it is a quiescent
+ * follower of the receiver. A leader is quiescent for as long as all its live members list the group, and a
+ * follower for as long as its leader lists it. A host that receives nothing from another for an election
+ * timeout wakes the groups that depend on it. Heartbeats may therefore be lost, and a failed host need not be
+ * announced.
  */
 export class Silence {
   readonly #clock: Clock;
@@ -44,18 +46,27 @@ export class Silence {
   readonly #led = new Map<GroupId, Led>();
   readonly #followed = new Map<GroupId, Followed>();
   readonly #heard = new Map<NodeId, Heard>();
-  /** Groups that do not rest, or may not any more. The others are not looked at while all hosts go on saying the same. */
+  /**
+   * The groups that are awake or may have to wake. The others are not checked while every host keeps sending
+   * the same heartbeat.
+   */
   readonly #stirring = new Set<GroupId>();
-  /** Since the last tick a host has said something else than before. */
+  /**
+   * True if all groups must be checked at the next tick, because a host's heartbeat or the tick interval has
+   * changed.
+   */
   #hasNews = false;
-  /** What each host is told, until that changes. */
+  /** The cached heartbeat body for each host, or null if the bodies must be rebuilt. */
   #bodies: Map<NodeId, Uint8Array> | null = null;
   #timer: TimerHandle | null = null;
-  /** The shortest between two heartbeats of any group. */
+  /** The tick interval, which is the shortest heartbeat interval of any group. */
   #intervalMs = Number.POSITIVE_INFINITY;
-  /** The longest for which any group bears the silence of a host. */
+  /** The longest time for which any group tolerates missing heartbeats from a host. */
   #patienceMs = 0;
-  /** Time is counted in them: after a pause of this process the words of others wait to be read, and nobody was silent. */
+  /**
+   * The number of ticks so far. Timeouts are counted in ticks, not clock time: after a pause of this process,
+   * other hosts' heartbeats are waiting to be read, and those hosts must not appear to have failed.
+   */
   #ticks = 0;
 
   constructor(clock: Clock, actions: SilenceActions) {
@@ -63,7 +74,7 @@ export class Silence {
     this.#actions = actions;
   }
 
-  /** Called when the group was opened or closed. */
+  /** Called when a group is opened or closed. */
   watch(group: GroupId): void {
     this.#stirring.add(group);
     this.#actions
@@ -73,7 +84,7 @@ export class Silence {
     const replicas = [...this.#actions.replicas().values()];
     this.#intervalMs = Math.min(...replicas.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs));
     this.#patienceMs = Math.max(0, ...replicas.map(({ electionTimeoutMinMs }) => electionTimeoutMinMs));
-    // Patience is counted in ticks, which may be of another length now.
+    // Timeouts are counted in ticks, and the tick interval may have changed.
     this.#hasNews = true;
     if (this.#timer === null) this.#arm();
   }
@@ -83,7 +94,7 @@ export class Silence {
     this.#timer = null;
   }
 
-  /** It goes on by itself until no group is open. */
+  /** Schedules the next tick. Ticks repeat until no group is open. */
   #arm(): void {
     const intervalMs = this.#intervalMs;
     if (intervalMs === Number.POSITIVE_INFINITY) return;
@@ -96,7 +107,7 @@ export class Silence {
 
   hear(from: ReplicaId, { sequence, body }: HostWord): void {
     const last = this.#heard.get(from.id);
-    // Another incarnation lost its disk, and counts anew.
+    // Compare sequence numbers only within one incarnation. A host that lost its disk starts counting again.
     if (last?.from.incarnation === from.incarnation) {
       const isOld = last.from.boot === from.boot ? sequence <= last.sequence : from.boot < last.from.boot;
       if (isOld) return;
@@ -106,7 +117,7 @@ export class Silence {
     if (word === null) return;
     this.#hasNews ||= !isSame;
     const { led, followed } = word;
-    // What arrives is a view of something larger.
+    // Copy the body, because the received bytes are a view into a larger buffer.
     const kept = isSame ? last.body : Uint8Array.from(body);
     this.#heard.set(from.id, { led, followed, from, sequence, body: kept, atTick: this.#ticks });
   }
@@ -117,7 +128,7 @@ export class Silence {
     if (this.#hasNews || this.#isAnyHostLate(intervalMs)) {
       for (const group of replicas.keys()) this.#stirring.add(group);
     }
-    // A tick that was set before the interval changed says nothing of those after it.
+    // If this tick was scheduled with an outdated interval, check all groups again at the next one.
     this.#hasNews = intervalMs !== this.#intervalMs;
     for (const group of this.#stirring) {
       const replica = replicas.get(group);
@@ -129,7 +140,10 @@ export class Silence {
     this.#speak();
   }
 
-  /** Whether the patience of some group may run out with this tick. Later nothing rests on that host any more. */
+  /**
+   * Whether some group's timeout for a host may expire at this tick. After the longest timeout, no quiescent
+   * group depends on that host any more.
+   */
   #isAnyHostLate(intervalMs: number): boolean {
     const last = patienceOf(this.#patienceMs, intervalMs) + 1;
     for (const host of this.#heard.keys()) {
@@ -182,7 +196,8 @@ export class Silence {
 
   #takeOffers(replicas: ReadonlyMap<GroupId, RestingReplica>): void {
     for (const [leader, { led, atTick }] of this.#heard) {
-      // Of this tick: who is gone goes on offering.
+      // Accept only offers received since the previous tick, because a failed host's last heartbeat stays on
+      // record.
       if (atTick < this.#ticks - 1) continue;
       for (const [group, still] of led) {
         if (this.#followed.has(group) || !replicas.get(group)?.restUnder(leader, still)) continue;
@@ -198,7 +213,9 @@ export class Silence {
     this.#bodies = null;
   }
 
-  /** undefined: nothing, for too long. */
+  /**
+   * Returns the groups that a host listed in its last heartbeat, or undefined if that heartbeat is too old.
+   */
   #said(what: keyof Word, host: NodeId, patience: number): Resting | undefined {
     return this.#unheardTicks(host) <= patience ? this.#heard.get(host)?.[what] : undefined;
   }
@@ -210,12 +227,14 @@ export class Silence {
   #speak(): void {
     this.#bodies ??= this.#wordsByHost();
     for (const [host, body] of this.#bodies) {
-      // It may be no host at all, but a node by itself, or of an earlier release.
+      // Send only rarely to a peer that sends no host heartbeats. It may be a standalone node or run an
+      // earlier release.
       const isThere = this.#unheardTicks(host) <= SILENT_TICKS;
       if (isThere || this.#ticks % SILENT_TICKS === 0)
         this.#actions.send(host, { kind: 'HostWord', sequence: this.#ticks, body });
     }
-    // Whoever counts on this host has to hear that there is nothing any more, and not to wait in vain.
+    // Send an empty heartbeat to a host that still depends on this one, so that it wakes its groups without
+    // waiting for a timeout.
     for (const [host, { led, followed }] of this.#heard) {
       const counts = led.size + followed.size > 0 && this.#unheardTicks(host) <= SILENT_TICKS;
       if (counts && !this.#bodies.has(host))
@@ -242,14 +261,14 @@ function isSameOffer(one: Pick<Led, 'still' | 'members'>, other: Pick<Led, 'stil
   return isSameStillness(one.still, other.still) && one.members.join(' ') === other.members.join(' ');
 }
 
-/** In ticks. */
+/** Converts an election timeout to the number of ticks for which a host's heartbeat may be missing. */
 function patienceOf(electionTimeoutMinMs: number, intervalMs: number): number {
   return Math.max(PATIENCE_MIN, Math.floor(electionTimeoutMinMs / intervalMs));
 }
 
 const PATIENCE_MIN = 2;
 const NOTHING = encodeWord({ led: new Map(), followed: new Map() });
-/** So long a group is idle before it falls silent. */
+/** The number of ticks for which a group must be idle before it is quiesced. */
 const IDLE_TICKS = 10;
-/** Whoever has not spoken for so long is told something only as often. */
+/** A host that has sent nothing for this many ticks is sent a heartbeat only once in this many ticks. */
 const SILENT_TICKS = 20;

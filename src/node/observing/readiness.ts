@@ -33,7 +33,8 @@ export function whyNotReady(sources: ReadinessSources): string | null {
   const isReplacing = members(configuration).some((one) => one.id === self.id && !sameMember(one, self));
   if (isReplacing) return 'the replica has not yet replaced its previous incarnation, whose disk was wiped';
   if (damage !== null) return 'the log is being repaired';
-  // The group is quiescent, and the other replicas confirm that nothing has been proposed since it became so.
+  // Freshness is not proven while a group is quiescent or has just woken, but the other replicas confirmed
+  // moments ago that there are no new entries.
   if (isUnproven(state)) return null;
   const mostMs = 2 * state.options.electionTimeoutMaxMs;
   if (stalenessMs !== null && stalenessMs <= mostMs) return null;

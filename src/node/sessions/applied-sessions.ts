@@ -11,8 +11,8 @@ import { SessionTable } from './session-table.ts';
 import { readSnapshotHead } from './snapshot-head.ts';
 
 /**
- * The table of sessions beside the state machine: it moves with it, entry by entry, and is replaced with it. Like
- * the state machine it outlives a reopened storage.
+ * The session table that accompanies the state machine. Both advance together, entry by entry, and a snapshot
+ * replaces both. Like the state machine, the table survives a reopening of the storage.
  */
 export class AppliedSessions {
   readonly counts: SessionCounts = { expired: 0, evicted: 0, repeated: 0 };
@@ -23,9 +23,10 @@ export class AppliedSessions {
   #table = new SessionTable(this.counts);
 
   /**
-   * @param results - how what `apply` returns becomes bytes; the same on every replica.
-   * @param notKept - told of the first entry whose answer cannot be kept whole, and why.
-   * @param loosely - makes something like it, for retries, of what `results` refuses; null: nothing is kept then.
+   * @param results - Encodes the results of `apply`. It must be the same on every replica.
+   * @param notKept - Called with the reason for the first entry whose result cannot be stored exactly.
+   * @param encodeLossy - Encodes an approximation, for retries, of a result that `results` refuses. If null,
+   *   such results are not stored.
    */
   constructor(
     results: CommandCodec<unknown>,
@@ -37,15 +38,16 @@ export class AppliedSessions {
     this.#notKept = notKept;
   }
 
-  /** Live, for looking at. */
+  /** A read-only view of the live session table. */
   get table(): Pick<SessionTable, 'size' | 'timeMs' | 'timeStepMaxMs' | 'resultBytes' | 'content'> {
     return this.#table;
   }
 
   /**
-   * Applies one entry. The command in it, if it has one that is to be applied, is given to `execute`.
+   * Applies one session entry. If it contains a command that must be applied, the command is passed to
+   * `execute`.
    *
-   * @throws UnknownRecordVersion; what `execute` throws or rejects with.
+   * @throws UnknownRecordVersion, and any error that `execute` throws or rejects with.
    */
   apply(
     entry: SessionEntry,
@@ -54,7 +56,7 @@ export class AppliedSessions {
     const verdict = this.#table.apply(entry.index, parseSessionRecord(entry.payload));
     if (verdict.kind !== 'execute') return verdict;
     const answer = execute(verdict.command, entry);
-    // The table is as it was until the command is through, and nothing else is applied meanwhile.
+    // The result is stored only when the command finishes. No other entry is applied in the meantime.
     return isPromiseLike(answer)
       ? answer.then(this.#executed.bind(this, entry.index, verdict))
       : this.#executed(entry.index, verdict, answer);
@@ -66,7 +68,10 @@ export class AppliedSessions {
     return { kind: 'executed', result: kept.bytes, isLoose: kept.isLoose, answer };
   }
 
-  /** The command was applied, so what cannot be kept stops nobody: who sent it has the answer, and a retry is told. */
+  /**
+   * Encodes a command's result for retries. The command has already been applied, so an encoding failure is
+   * not fatal: the original caller still gets the result, and only retries are affected.
+   */
   #encode(index: Index, answer: Answer): KeptAnswer & { readonly isLoose: boolean } {
     const isRefusal = answer.kind === 'refusal';
     try {
@@ -90,17 +95,18 @@ export class AppliedSessions {
   }
 
   /**
-   * Reads the table at the head of a snapshot. It takes the place of this one by a call of what is returned, once
-   * the state machine is restored too and the whole was found undamaged.
+   * Reads the session table at the start of a snapshot, and returns a function that installs it. Call that
+   * function once the state machine is restored too and the snapshot's digest has been verified.
    *
-   * @throws StorageRefused when there is no such table; or why the content cannot be read.
+   * @throws StorageRefused if the snapshot has no valid table, or the error from reading its content.
    */
   async read(reader: ChunkReader, content: Pick<SnapshotContent, 'finish' | 'bytes'>): Promise<() => void> {
     let found: SessionTableContent;
     try {
       found = await readSnapshotHead(reader, content.bytes);
     } catch (error) {
-      // Damage anywhere is the better reason: what is damaged may look like any version.
+      // Verify the digest first and prefer that error, because corrupt bytes can look like any format
+      // version.
       await content.finish();
       throw error;
     }

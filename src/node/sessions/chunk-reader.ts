@@ -1,6 +1,9 @@
 import { bufferOf } from '../../doors/buffer-of.ts';
 
-/** Reads pieces of known length from the front of a stream of chunks, and leaves the rest to another. */
+/**
+ * Reads byte ranges of known length from the start of a stream of chunks, and lets another consumer read the
+ * rest.
+ */
 export class ChunkReader {
   readonly #chunks: AsyncIterator<Uint8Array>;
   #held: Uint8Array = new Uint8Array(0);
@@ -9,7 +12,10 @@ export class ChunkReader {
     this.#chunks = chunks[Symbol.asyncIterator]();
   }
 
-  /** A copy, so that what is kept of it does not hold on to the whole chunk. null when the stream ends before. */
+  /**
+   * Reads the next `length` bytes, or returns null if the stream ends first. The result is a copy, so keeping
+   * it does not retain the source chunk.
+   */
   async take(length: number): Promise<Buffer | null> {
     const taken = Buffer.alloc(length);
     let filled = 0;
@@ -27,7 +33,10 @@ export class ChunkReader {
     return taken;
   }
 
-  /** Everything not taken yet; Buffers, whatever the storage gives, so that `chunk.toString()` is text everywhere. */
+  /**
+   * Yields all bytes that have not been read yet. The chunks are always Buffers, so that `chunk.toString()`
+   * gives text with any storage.
+   */
   async *rest(): AsyncGenerator<Buffer> {
     const chunks = this.#chunks;
     try {
@@ -36,7 +45,7 @@ export class ChunkReader {
         yield bufferOf(step.value);
       }
     } finally {
-      // Whoever stops early stops the stream behind it too.
+      // If the consumer stops early, stop the underlying stream too.
       await chunks.return?.();
     }
   }

@@ -6,32 +6,33 @@ import type { SessionId, Unstamped } from './session-record.ts';
 import type { SessionOutcome } from './session-table.ts';
 import { formatSessionId, parseSessionToken, type SessionToken } from './session-token.ts';
 
-/** The node as a session needs it. */
+/** The operations that a `ClientSession` needs from the node. */
 export interface SessionPort<Command, Result> {
   /** @throws ProposalDropped */
   encode(command: Command): Uint8Array;
   decode(result: Uint8Array): Result;
   /**
-   * Rejects as `RaftNode.propose` does.
+   * Proposes a session record. Rejects with the same errors as `RaftNode.propose`.
    *
-   * @param onLost - called before it is sent once more, since the outcome of an attempt is lost.
+   * @param onLost - Called before the record is resent because the outcome of an attempt is unknown.
    */
   propose(record: Unstamped, options: ProposeOptions, onLost: () => void): Promise<SessionOutcome>;
 }
 
-/** A retry. */
+/** Options for `ClientSession.retry`. */
 export interface RetryOptions extends ProposeOptions {
-  /** Which command is retried. Default: the lowest that has no answer, if only one has none. */
+  /** The sequence number of the command to retry. It may be omitted if only one command is unanswered. */
   readonly sequence?: number | undefined;
 }
 
 /**
- * A session of one client with the cluster (dissertation 6.3). Each command has a sequence number of the session,
- * and however often it is sent, to whichever replica, it is applied once, and every answer is the first result.
+ * A client's session with the cluster (dissertation 6.3). Each command gets a sequence number within the
+ * session. However often a command is sent, and to whichever replica, it is applied only once, and every
+ * response carries the first result.
  *
- * A session belongs to one client at a time. To go on elsewhere, hand its `token` over and leave this one. Where two go on
- * with one, the second to use a sequence is refused (SessionRefused, `other-command`), as long as the log has the command of
- * the first.
+ * A session belongs to one client at a time. To continue it elsewhere, pass its `token` on and stop using
+ * this object. If two clients use the same session, the second to use a sequence number is refused
+ * (`SessionRefused`, `other-command`), provided that the log still has the first client's command.
  */
 export class ClientSession<Command, Result> {
   readonly id: string;
@@ -39,16 +40,19 @@ export class ClientSession<Command, Result> {
   readonly #id: SessionId;
   readonly #port: SessionPort<Command, Result>;
   /**
-   * Of attempts that this object does not know of. Who stored the token may have sent commands after that, under
-   * sequences that are new here: no refusal of theirs says that nothing was applied.
+   * 1 for a resumed session, to account for attempts that this object does not know of. The previous holder
+   * may have sent commands after saving the token, under sequence numbers that look unused here. A refusal
+   * therefore never proves that the command was not applied.
    */
   readonly #earlierAttempts: 0 | 1;
   #nextSequence: number;
-  /** By sequence: how many attempts may have had, or may yet have, an effect. Without an answer all of them. */
+  /**
+   * For each unanswered sequence number, the count of attempts that may have taken effect or may yet do so.
+   */
   readonly #unanswered = new RenewedMap<number, number>();
   #closed = false;
 
-  /** @throws RangeError when it is no token. */
+  /** @throws RangeError if `token` is not a valid session token. */
   constructor(
     port: SessionPort<Command, Result>,
     token: SessionToken,
@@ -64,7 +68,10 @@ export class ClientSession<Command, Result> {
     for (const sequence of parsed.token.unanswered) this.#unanswered.set(sequence, 1);
   }
 
-  /** Plain data with which `node.session({ resume })` goes on with this session, on any replica. */
+  /**
+   * The session's state as plain data. Pass it to `node.session({ resume })` on any replica to continue the
+   * session.
+   */
   get token(): SessionToken {
     return {
       id: this.id,
@@ -74,35 +81,45 @@ export class ClientSession<Command, Result> {
     };
   }
 
-  /** Sequences whose commands may be retried, ascending. */
+  /** The sequence numbers of the commands that can be retried, in ascending order. */
   get unanswered(): readonly number[] {
     return [...this.#unanswered.keys()];
   }
 
-  /** How many more commands may be proposed before there is another answer. */
+  /** The number of further commands that can be proposed before the session's window is full. */
   get room(): number {
     return this.#lowestUnanswered + this.window - this.#nextSequence;
   }
 
-  /** Of the latest command proposed here; set as soon as `propose` was called. 0 before the first. */
+  /**
+   * The sequence number of the latest command, or 0 before the first. It is updated as soon as `propose` is
+   * called.
+   */
   get lastSequence(): number {
     return this.#nextSequence - 1;
   }
 
   /**
-   * Replicates a command under the next sequence, and resolves with what the state machine returned for it.
-   * Several may be under way, up to `window` from the lowest unanswered on; nothing orders them among each
-   * other. Whenever it rejects, the sequence stays unanswered until it is retried or given up; only a command
-   * that is too large (ProposalDropped) or a full window (Overloaded, `session-window`) takes none: propose it
-   * again, for `lastSequence` is still that of the command before, and to retry under that is to mistake the two.
+   * Replicates a command under the next sequence number, and resolves with the state machine's result.
+   * Several commands may be in flight, up to `window` counted from the lowest unanswered one, and their
+   * relative order is not guaranteed.
    *
-   * @throws NotLeader: go on at the leader, with `token`, and retry there, or have it handed on (`forward`). @throws Closed: likewise.
-   * @throws OutcomeUnknown, ProposalDropped: retry. @throws Overloaded: wait, then retry.
-   * @throws SessionExpired, by its reason: this command, or nothing of the session, is applied any more.
+   * If the call rejects, the sequence number stays unanswered until you retry it or give it up. There are two
+   * exceptions, which use no sequence number: a command that is too large (`ProposalDropped`) and a full
+   * window (`Overloaded`, `session-window`). Call `propose` again for these, not `retry`, because
+   * `lastSequence` still belongs to the previous command and a retry would confuse the two.
+   *
+   * @throws NotLeader or Closed: resume the session on the leader with `token` and retry there, or have the
+   *   command forwarded (`forward`).
+   * @throws OutcomeUnknown or ProposalDropped: retry.
+   * @throws Overloaded: wait, then retry.
+   * @throws SessionExpired: depending on its `reason`, either this command or the entire session can no
+   *   longer be applied.
    * @throws SessionRefused
    */
   propose(command: Command, options: ProposeOptions = {}): Promise<Result> {
-    // Not `async`, nor what it calls: that makes more promises for each command than there is other work.
+    // This method and those it calls avoid `async`, because the extra promises would cost more than the rest
+    // of the work per command.
     try {
       return this.#propose(command, options);
     } catch (error) {
@@ -116,7 +133,7 @@ export class ClientSession<Command, Result> {
     if (this.room <= 0) {
       throw new Overloaded(
         'session-window',
-        `sequence ${this.#lowestUnanswered} has no answer, and ${this.window} are the session's window: ` +
+        `the session's window of ${this.window} commands is full, and sequence ${this.#lowestUnanswered} is still unanswered: ` +
           'wait for it, retry it, or give it up',
       );
     }
@@ -126,33 +143,38 @@ export class ClientSession<Command, Result> {
   }
 
   /**
-   * Sends a command again under the sequence it had; it must be the same command. Resolves with its first
-   * result, whether an earlier attempt was applied or this one is.
+   * Resends a command under its original sequence number. The command must be the same as before. Resolves
+   * with the result of its one application, whether an earlier attempt was applied or this one is.
    *
-   * @throws RangeError when the sequence is not one of `unanswered`, or none is given and several are.
-   * @throws as `propose` does.
+   * @throws RangeError if the sequence number is not in `unanswered`, or if it is omitted while several
+   *   commands are unanswered.
+   * @throws The same errors as `propose`.
    */
   async retry(command: Command, { sequence, ...options }: RetryOptions = {}): Promise<Result> {
     const [lowest, ...others] = this.#unanswered.keys();
     if (sequence === undefined && others.length > 0) {
-      throw new RangeError(`say which sequence to retry: ${this.unanswered.join(', ')} are unanswered`);
+      throw new RangeError(`specify which sequence to retry: ${this.unanswered.join(', ')} are unanswered`);
     }
     const which = sequence ?? lowest;
-    if (which === undefined) throw new RangeError('every command was answered, so there is none to retry');
+    if (which === undefined) throw new RangeError('there is no command to retry: every command was answered');
     if (!this.#unanswered.has(which))
-      throw new RangeError(`sequence ${which} is not unanswered, so it cannot be retried`);
+      throw new RangeError(`cannot retry sequence ${which}: it is not among the unanswered commands`);
     return this.#attempt(which, this.#port.encode(command), options);
   }
 
-  /** The answer to a sequence is not wanted any more, and its place in the window is free. It may be applied yet. */
+  /**
+   * Abandons the result of a command, which frees its slot in the window. The command may still be applied.
+   */
   giveUp(sequence: number): void {
     this.#unanswered.delete(sequence);
   }
 
   /**
-   * Closes the session everywhere: nothing of it is applied from there on. One that is gone already is closed.
+   * Closes the session on all replicas, so that none of its commands is applied afterwards. Closing a session
+   * that no longer exists succeeds.
    *
-   * @throws NotLeader, Overloaded, ProposalDropped, Closed, OutcomeUnknown: close it again; or leave it: it expires.
+   * @throws NotLeader, Overloaded, ProposalDropped, Closed or OutcomeUnknown: call `close` again, or let the
+   *   session expire.
    */
   async close(options: ProposeOptions = {}): Promise<void> {
     if (this.#closed) return;
@@ -171,7 +193,8 @@ export class ClientSession<Command, Result> {
       throw new SessionExpired('session-gone', 'the session was closed', isOnlyAttempt);
     }
     this.#doubt(sequence, 1);
-    // What is given up while its attempt is under way must not be below the lowest of the attempt itself.
+    // An attempt must never carry a `lowestUnanswered` above its own sequence number, even if the command has
+    // been given up.
     const lowestUnanswered = Math.min(this.#lowestUnanswered, sequence);
     const record = { kind: 'command', id: this.#id, sequence, lowestUnanswered, command } as const;
     return this.#port
@@ -194,12 +217,13 @@ export class ClientSession<Command, Result> {
   }
 
   /**
-   * Decoded from what is kept: a copy, which the caller may change though the state machine goes on with its own, and
-   * what a retry would get. What cannot be kept whole is given as it is.
+   * Returns the result decoded from its stored bytes. This is what a retry would get, and it is a copy that
+   * the caller can modify without affecting the state machine. A result that cannot be stored exactly is
+   * returned as the state machine gave it.
    */
   #resultOf(outcome: SessionOutcome): Result {
     if (outcome.kind !== 'executed' && outcome.kind !== 'repeated') {
-      throw new Error(`a command of a session was answered with ${outcome.kind}`);
+      throw new Error(`unexpected outcome for a session command: ${outcome.kind}`);
     }
     let why = '';
     const isGivenAsItIs = outcome.kind === 'executed' && outcome.isLoose === true;
@@ -210,7 +234,7 @@ export class ClientSession<Command, Result> {
     }
     if (outcome.kind === 'executed' && outcome.answer.kind === 'result')
       return outcome.answer.value as Result;
-    throw new SessionExpired('result-dropped', `what was kept of its result cannot be read: ${why}`, false);
+    throw new SessionExpired('result-dropped', `the stored result cannot be decoded: ${why}`, false);
   }
 
   #doubt(sequence: number, by: 1 | -1): void {
@@ -219,7 +243,7 @@ export class ClientSession<Command, Result> {
   }
 }
 
-/** A session that was just opened, before its first command. */
+/** Returns the token of a newly opened session that has sent no commands. */
 export function newSessionToken({ id, window }: { id: SessionId; window: number }): SessionToken {
   return { id: formatSessionId(id), unanswered: [], nextSequence: 1, window };
 }

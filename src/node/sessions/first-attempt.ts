@@ -6,13 +6,17 @@ import type { Boot } from '../boot.ts';
 import type { CommandCodec } from '../state-machine.ts';
 import { parseSessionRecord } from './session-record.ts';
 
-/** For the disk, which may hang. A first attempt that is not found in time counts as the same command. */
+/**
+ * The timeout for reading the first attempt from a disk that may hang. If the read times out, the retry is
+ * assumed to be the same command.
+ */
 const READ_MS = 1_000;
 
 /**
- * Tells the retry of a command from another command under its sequence: two clients that hold one session both count on
- * from where they got it, and the second would take the first one's result for its own. The table keeps results and no
- * commands; but the entry that executed the first says what it was, as long as the log has it.
+ * Distinguishes a retry from a different command that uses the same sequence number. Two clients that hold
+ * the same session both continue from the same number, and the second would mistake the first one's result
+ * for its own. The session table stores only results, so the command is compared with the entry that executed
+ * the first attempt, as long as the log still has that entry.
  */
 export class FirstAttempts {
   readonly #clock: Clock;
@@ -25,13 +29,16 @@ export class FirstAttempts {
     this.#boot = boot;
   }
 
-  /** Whether the entry `index` executed another command than this. */
+  /**
+   * Whether the entry at `index` executed a command other than `command`. False if the entry cannot be read.
+   */
   async isOther(index: Index, command: Uint8Array): Promise<boolean> {
     const entry = await this.#entry(index);
     const record = entry?.kind === 'session' ? parseSessionRecord(entry.payload) : null;
     if (record?.kind !== 'command' || Buffer.compare(record.command, command) === 0) return false;
     try {
-      // Another release of the program may encode the same command otherwise.
+      // Compare the decoded values, because another release of the program may encode the same command
+      // differently.
       return !isDeepStrictEqual(this.#codec.decode(record.command), this.#codec.decode(command));
     } catch {
       return true;

@@ -3,12 +3,13 @@ import { KontikiError, OutcomeUnknown } from '../errors.ts';
 import { type ProposeOptions, withTimeout } from '../requests/request.ts';
 
 /**
- * Makes another attempt whenever the outcome of one is lost, until the time of the call is over. Only for what is applied
- * once however often it is sent: an entry of a session. What is lost is the word of a leader that is gone, so there is
- * something new to ask each time.
+ * Repeats an attempt whenever its outcome is unknown, until the call times out. Use it only for session
+ * entries, which are applied once however often they are sent. No backoff is needed: an outcome is lost when
+ * the leader goes away, so each retry meets a new situation.
  *
- * @param onLost - called for each attempt that may have had an effect and is followed by another.
- * @throws what the last attempt threw; or OutcomeUnknown when that one had no effect, and one before it may have had.
+ * @param onLost - Called for each attempt that may have taken effect and is followed by another.
+ * @throws The last attempt's error, or OutcomeUnknown if that attempt had no effect but an earlier one may
+ *   have.
  */
 export async function keepAsking<T>(
   clock: Pick<Clock, 'now'>,
@@ -24,7 +25,7 @@ export async function keepAsking<T>(
     } catch (error) {
       const isLost = error instanceof OutcomeUnknown;
       if (!isLost && lost !== null && error instanceof KontikiError && error.outcomeKnown) {
-        throw new OutcomeUnknown(`${lost.message}; then it was not proposed again: ${error.message}`, {
+        throw new OutcomeUnknown(`${lost.message}; the retry could not be proposed: ${error.message}`, {
           cause: error,
         });
       }

@@ -3,17 +3,27 @@ import { CommandRefused } from '../errors.ts';
 
 const codec = msgpackCodec<readonly [message: string, details: unknown]>();
 
-/** @throws ValueRefused when its details cannot be kept. */
+/**
+ * Encodes a state machine's refusal so that the session can store it for retries.
+ *
+ * @throws ValueRefused if its details cannot be encoded.
+ */
 export function encodeRefusal({ message, details }: CommandRefused): Uint8Array {
   return codec.encode([message, details]);
 }
 
-/** Of one that cannot be kept whole: that it was a refusal, and why. The codec takes no byte order mark at the head of a text. */
+/**
+ * Encodes only the message of a refusal that cannot be encoded in full. Leading byte order marks are removed,
+ * because the codec refuses them.
+ */
 export function encodeBareRefusal({ message }: CommandRefused): Uint8Array {
   return codec.encode([String(message).replace(/^\uFEFF+/, ''), undefined]);
 }
 
-/** For a retry: the same but for the class, which was the state machine's own perhaps. */
+/**
+ * Decodes a stored refusal for a retry. It equals the original except that it is always a plain
+ * `CommandRefused`, even if the state machine threw a subclass.
+ */
 export function decodeRefusal(bytes: Uint8Array): CommandRefused {
   const [message, details] = codec.decode(bytes);
   return new CommandRefused(message, details);

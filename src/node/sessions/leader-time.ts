@@ -1,20 +1,23 @@
 import type { Term } from '../../raft/log/entry.ts';
 
-/** What the reckoning needs to know of a replica that leads. */
+/** The facts about the current leader that `LeaderTime` needs. */
 export interface Leading {
   readonly term: Term;
-  /** The first entry of its term is applied here, so the table has the stamps of all former leaders. */
+  /**
+   * True once the first entry of this term is applied locally. The session table then includes the timestamps
+   * of all earlier leaders.
+   */
   readonly termApplied: boolean;
 }
 
 /**
- * Replicated time as the leader reckons it: the time of the table when the leader's term began, plus monotonic
- * time since the leader was elected. Time in which nobody leads is not counted, so a session never lives shorter
- * for it.
+ * The leader's estimate of replicated time, by which sessions expire. It is the session table's time at the
+ * start of the leader's term plus the monotonic time since the election. Time without a leader is not
+ * counted, so it never shortens a session's life.
  *
- * The monotonic clock is not trusted either. What passed between two looks counts for one `timeStepMaxMs` at
- * most, and for nothing when the clock went back: after a jump the leader goes on from there, rather than to
- * make up for it entry by entry. A leader looks at every heartbeat, so a clock that is right loses nothing.
+ * The monotonic clock is not fully trusted. The time between two samples counts for at most `timeStepMaxMs`,
+ * and for nothing if the clock ran backwards. After a clock jump the leader continues from there instead of
+ * catching up entry by entry. A leader samples at every heartbeat, so a correct clock loses no time.
  */
 export class LeaderTime {
   #term: Term = 0;
@@ -23,10 +26,10 @@ export class LeaderTime {
   #baseMs: number | null = null;
 
   /**
-   * The stamp for an entry that is proposed now. Until the leader knows the time of its predecessors it gives
-   * that of its table, which moves nothing.
+   * Returns the timestamp for an entry proposed now. Until the leader has applied its predecessors' entries,
+   * it returns the table's current time, which does not advance replicated time.
    *
-   * @param now - of the monotonic clock.
+   * @param now - The current monotonic time.
    */
   reckon(
     now: number,

@@ -19,36 +19,45 @@ import { SessionStamps } from './session-stamps.ts';
 import type { SessionOutcome } from './session-table.ts';
 import type { SessionToken } from './session-token.ts';
 
-/** What `node.session` takes. */
+/** Options for `node.session`. */
 export interface SessionOptions extends ProposeOptions {
-  /** A session to go on with, as its `token` gave it. */
+  /** The `token` of an existing session to continue. */
   readonly resume?: SessionToken | undefined;
 }
 
 export interface NodeSessionsParts<Command, Result> {
   readonly clock: Clock;
   readonly random: Random;
-  /** For what is opened by this replica. */
+  /** The limits for sessions that this replica opens. */
   readonly limits: SessionLimits;
   readonly resultCodec: CommandCodec<Result>;
-  /** See `AppliedSessions`. */
+  /**
+   * Encodes an approximation of a result that `resultCodec` refuses, or null to store no such results. See
+   * `AppliedSessions`.
+   */
   readonly loosely: ((result: unknown) => Uint8Array) | null;
-  /** For entries. */
+  /** Allocates the buffers for entry payloads. */
   readonly memory: TakeMemory;
-  /** The answer of an entry cannot be kept for retries; told of the first. */
+  /** Called for the first entry whose result cannot be stored for retries. */
   notKept(index: Index, error: Error): void;
   /** @throws ProposalDropped */
   encode(command: Command): Uint8Array;
-  /** Proposes a session entry; the caller hears what became of it when it was applied here. */
+  /** Proposes a session entry. `caller` receives the outcome once the entry is applied on this replica. */
   propose(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void;
-  /** How long a call of a session goes on asking for an outcome that is lost; null: it is told so. */
+  /**
+   * Returns how long a session call keeps retrying while its outcome is unknown, or null if it should fail
+   * without retrying.
+   */
   persistsForMs(options: ProposeOptions): number | null;
-  /** Proposes one that nobody waits for: what is lost is made up for by the next. */
+  /** Proposes a timestamp-only entry without waiting for it. If it is lost, the next one makes up for it. */
   proposeStamp(payload: Uint8Array): void;
   readonly firstAttempts: Pick<FirstAttempts, 'isOther'>;
 }
 
-/** The sessions of clients on one node: what is applied, what is stamped, and what callers hold. */
+/**
+ * Ties together a node's session support: the applied session table, the timestamps on session entries, and
+ * the `ClientSession` objects that callers hold.
+ */
 export class NodeSessions<Command, Result> {
   readonly applied: AppliedSessions;
   readonly stamps: SessionStamps;
@@ -65,14 +74,17 @@ export class NodeSessions<Command, Result> {
     );
     this.#port = {
       encode: (command) => parts.encode(command),
-      // A copy: what the caller does with it must not reach the bytes that are kept.
+      // Decode from a copy, so that the caller cannot modify the stored bytes through the result.
       decode: (result) => parts.resultCodec.decode(new Uint8Array(result)),
       propose: (record, options, onLost) =>
         this.#persist(record, options, onLost).then((outcome) => this.checked(record, outcome)),
     };
   }
 
-  /** One attempt at an entry; what comes of it has to be `checked`. Fails as `RaftNode.propose` does. */
+  /**
+   * Makes one attempt to propose a session record. The outcome must be passed through `checkRetry`. Fails
+   * with the same errors as `RaftNode.propose`.
+   */
   attempt(record: Unstamped, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
     this.#parts.propose(
       encodeSessionRecord(record, this.stamps.stamp(), this.#parts.memory),
@@ -81,7 +93,7 @@ export class NodeSessions<Command, Result> {
     );
   }
 
-  /** @throws as `RaftNode.session` does. */
+  /** @throws The same errors as `RaftNode.session`. */
   async session({ resume, ...options }: SessionOptions): Promise<ClientSession<Command, Result>> {
     if (resume !== undefined) return new ClientSession(this.#port, resume, { isResumed: true });
     return new ClientSession(this.#port, await this.#open(options), { isResumed: false });
@@ -90,13 +102,17 @@ export class NodeSessions<Command, Result> {
   async #open(options: ProposeOptions): Promise<SessionToken> {
     const { random, limits } = this.#parts;
     const salt = Buffer.from(random.bytes(8)).toString('hex');
-    // One that was opened by an attempt which is lost expires unused.
+    // If an attempt with an unknown outcome did open a session, that session expires unused.
     const outcome = await this.#persist({ kind: 'open', salt, ...limits }, options, () => {});
-    if (outcome.kind !== 'opened') throw new Error(`opening a session was answered with ${outcome.kind}`);
+    if (outcome.kind !== 'opened')
+      throw new Error(`unexpected outcome when opening a session: ${outcome.kind}`);
     return newSessionToken(outcome);
   }
 
-  /** What an earlier entry executed is an answer to this command only if it was this one. */
+  /**
+   * Checks an outcome that refers to an earlier entry. It is valid for this command only if that entry
+   * executed the same command; otherwise it becomes an `other-command` refusal.
+   */
   checked(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome> {
     const index = outcome.kind === 'repeated' || outcome.kind === 'refused' ? outcome.index : undefined;
     return index !== undefined && record.kind === 'command'

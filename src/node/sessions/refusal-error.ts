@@ -3,9 +3,10 @@ import { decodeRefusal } from './kept-refusal.ts';
 import type { SessionOutcome } from './session-table.ts';
 
 /**
- * How a caller is told, and counted, that the table or the state machine refused an entry; null: none of them did.
+ * Returns the error for an entry that the session table or the state machine refused, or null if neither did.
+ * The error is given to the caller and counted in the metrics.
  *
- * @param isOnlyAttempt - whether nothing else can have applied the command.
+ * @param isOnlyAttempt - Whether no other attempt can have applied the command.
  */
 export function refusalError(outcome: SessionOutcome, isOnlyAttempt: boolean): Error | null {
   switch (outcome.kind) {

@@ -1,6 +1,6 @@
 /**
- * The salt of a session: 16 hex digits, and 8 bytes in an entry. Commands of one session follow each other, so the last one is
- * kept in both forms: to turn one into the other costs as much as the rest of an entry.
+ * Caches the last session salt in both of its forms: 8 bytes in an entry, and 16 hex digits. Commands of one
+ * session tend to be consecutive, and converting the salt costs as much as handling the rest of an entry.
  */
 const lastBytes = Buffer.alloc(8);
 let lastSalt = lastBytes.toString('hex');
@@ -19,7 +19,8 @@ export function readSalt(bytes: Uint8Array, offset: number): string {
 export function writeSalt(bytes: Uint8Array, offset: number, salt: string): void {
   if (salt !== lastSalt) {
     lastBytes.write(salt, 'hex');
-    // Of the bytes, so that what is read never depends on what was written.
+    // Derive the string from the bytes, so that `readSalt` never returns a value that depends on how an
+    // earlier argument was spelled.
     lastSalt = lastBytes.toString('hex');
   }
   for (let at = 0; at < 8; at += 1) bytes[offset + at] = lastBytes[at] ?? 0;

@@ -2,23 +2,28 @@ import { shown } from '../../raft/option-mistakes.ts';
 import type { SessionLimits } from './session-record.ts';
 
 /**
- * What bounds the sessions of clients. Each session is opened with the settings of the leader of that moment,
- * which travel in the log: replicas with other settings apply the same. They should be equal everywhere
- * nevertheless, or it depends on who leads what a session gets.
+ * Limits on client sessions. A session is opened with the settings of the leader at that time. They are
+ * recorded in the log, so replicas with other settings still apply it identically. Use the same settings
+ * everywhere nevertheless; otherwise a session's limits depend on which replica is the leader.
  */
 export interface SessionSettings {
-  /** A session that sends nothing for longer is expired; milliseconds. Default 3,600,000 (an hour). */
+  /**
+   * A session that sends nothing for longer than this many milliseconds expires. Default 3,600,000 (an hour).
+   */
   readonly sessionTimeoutMs?: number | undefined;
-  /** Sessions kept; one more evicts the one least recently active. Default 10,000. */
+  /** The maximum number of sessions. Opening one more evicts the least recently active. Default 10,000. */
   readonly sessionsMax?: number | undefined;
-  /** Commands of one session without an answer at the same time, 65,536 at most. Default 128. */
+  /** The maximum number of unanswered commands per session, at most 65,536. Default 128. */
   readonly sessionWindow?: number | undefined;
-  /** Bytes of results kept for retries, of all sessions together; the oldest go first. Default 64 MiB. */
+  /**
+   * The maximum bytes of results stored for retries, across all sessions. The oldest results are dropped
+   * first. Default 64 MiB.
+   */
   readonly sessionResultBytesMax?: number | undefined;
   /**
-   * By how much one log entry moves the time that sessions expire by; milliseconds, a quarter of
-   * `sessionTimeoutMs` at most. While there are sessions and nobody uses them, the leader appends a small entry
-   * every half of it. Default 10,000, or that quarter where it is less.
+   * The most that one log entry can advance the replicated time by which sessions expire, in milliseconds. It
+   * must not exceed a quarter of `sessionTimeoutMs`. While sessions exist but are idle, the leader appends a
+   * small entry at half this interval. Default 10,000, or a quarter of `sessionTimeoutMs` if that is less.
    */
   readonly sessionTimeStepMaxMs?: number | undefined;
 }
@@ -49,11 +54,11 @@ export function sessionMistakes(settings: SessionSettings): string[] {
     return value !== undefined && !(Number.isSafeInteger(value) && Number(value) > 0);
   });
   if (wrong.length > 0)
-    return wrong.map((name) => `${name}: ${shown(settings[name])} is no positive integer`);
+    return wrong.map((name) => `${name}: ${shown(settings[name])} is not a positive integer`);
   const { timeoutMs, window, timeStepMaxMs } = resolveSessionLimits(settings);
   const mistakes: string[] = [];
   if (window > WINDOW_MAX) mistakes.push(`sessionWindow: ${window} is more than ${WINDOW_MAX}`);
-  // So that no single entry can expire a session that was active a little before it.
+  // The time step is limited so that no single entry can expire a session that was active shortly before it.
   if (timeoutMs < 4) mistakes.push(`sessionTimeoutMs: ${timeoutMs} is less than 4`);
   else if (timeStepMaxMs * 4 > timeoutMs) {
     mistakes.push(

@@ -4,70 +4,79 @@ import type { TakeMemory } from '../../transport/byte-writer.ts';
 import { readSalt, writeSalt } from './salt.ts';
 
 /**
- * Names a session for ever: the index of the entry that opened it, which no other entry of this log will ever
- * have, and a random salt, which a cluster made from another's backup does not have at that index.
+ * A session's id, which is never reused. It consists of the index of the entry that opened the session, which
+ * is unique within this log, and a random salt, which distinguishes it from a session at the same index in a
+ * cluster restored from a backup.
  */
 export interface SessionId {
   readonly index: Index;
-  /** 16 hex digits. */
+  /** The random salt, as 16 hex digits. */
   readonly salt: string;
 }
 
 /**
- * Everything that decides what `apply` makes of sessions, besides the log. It travels in the entry that opens a
- * session, and from there into the table: no replica ever goes by its own options when it applies, so replicas
- * with differing options cannot come to different states. Those of the leader hold, for what it opens.
+ * The limits that, together with the log, determine how session entries are applied. They are carried in the
+ * entry that opens a session and copied from there into the session table. A replica never uses its own
+ * options when applying, so replicas with different options cannot diverge. The options of the leader that
+ * opens a session apply.
  */
 export interface SessionLimits {
-  /** A session that sends nothing for longer, in replicated time, is expired. */
+  /** A session that sends nothing for longer than this, in replicated time, expires. */
   readonly timeoutMs: number;
-  /** Commands of the session that may be without an answer at the same time. */
+  /** The maximum number of the session's commands that may be unanswered at once. */
   readonly window: number;
-  /** Sessions kept; one more evicts the one least recently active. */
+  /** The maximum number of sessions. Opening one more evicts the least recently active. */
   readonly sessionsMax: number;
-  /** Bytes of results kept for all sessions together. */
+  /** The maximum bytes of stored results across all sessions. */
   readonly resultBytesMax: number;
-  /** One entry moves replicated time by so much at most. */
+  /** The most that one entry can advance replicated time. */
   readonly timeStepMaxMs: number;
 }
 
-/** What one session entry says. `stampMs` is the replicated time that its leader reckoned. */
+/**
+ * The decoded content of a session entry. `stampMs` is the leader's estimate of replicated time when it
+ * proposed the entry.
+ */
 export type SessionRecord =
   | ({ readonly kind: 'open'; readonly stampMs: number; readonly salt: string } & SessionLimits)
   | SessionCommand
   | { readonly kind: 'close'; readonly stampMs: number; readonly id: SessionId }
-  /** Nothing but time, for an idle cluster with sessions. */
+  /** Carries only a timestamp, so that sessions still expire in an idle cluster. */
   | { readonly kind: 'time'; readonly stampMs: number };
 
 export interface SessionCommand {
   readonly kind: 'command';
   readonly stampMs: number;
   readonly id: SessionId;
-  /** 1, 2, 3, ... in each session; the same for every attempt at one command. */
+  /**
+   * The command's number within its session, counting from 1. Every attempt at one command uses the same
+   * number.
+   */
   readonly sequence: number;
-  /** The lowest sequence whose result the client may still want; at most `sequence`. */
+  /** The lowest sequence number whose result the client may still need. It is at most `sequence`. */
   readonly lowestUnanswered: number;
-  /** The user's command, as the codec made it. */
+  /** The user's command, encoded by the command codec. */
   readonly command: Uint8Array;
 }
 
-/** A record without its stamp, which whoever proposes it adds. */
+/** A session record without its timestamp, which the proposing replica adds. */
 export type Unstamped<Record extends SessionRecord = SessionRecord> = Record extends SessionRecord
   ? Omit<Record, 'stampMs'>
   : never;
 
-/** Why bytes are no session record of any version; every replica finds the same. */
+/** The reason why a payload is not a valid session record. Every replica reaches the same verdict. */
 export interface MalformedRecord {
   readonly kind: 'malformed';
   readonly reason: string;
 }
 
 /**
- * Layout, all numbers little-endian: version (1 byte), kind (1), stamp (8, as a double, which holds every safe
- * integer), then by kind
+ * The format version of session records. All numbers are little-endian. A record starts with the version (1
+ * byte), the kind (1) and the timestamp (8, as a double, which holds every safe integer). The rest depends on
+ * the kind:
  *
  *     open     salt 8, timeout 8, window 8, sessionsMax 8, resultBytesMax 8, timeStepMax 8
- *     command  index 8, salt 8, sequence 8, lowestUnanswered 8, and the command to the end
+ *     command  index 8, salt 8, sequence 8, lowestUnanswered 8, then the command to the end
  *     close    index 8, salt 8
  *     time     nothing
  */
@@ -76,7 +85,7 @@ const HEAD_BYTES = 10;
 const kinds = ['time', 'open', 'command', 'close'] as const;
 const lengths = { time: HEAD_BYTES, open: HEAD_BYTES + 48, command: HEAD_BYTES + 32, close: HEAD_BYTES + 16 };
 
-/** @param take - memory for it. */
+/** @param take - Allocates the buffer for the encoded record. */
 export function encodeSessionRecord(
   record: Unstamped,
   stampMs: number,
@@ -109,11 +118,11 @@ export function encodeSessionRecord(
 }
 
 /**
- * What the bytes of a committed entry say. Whatever they are, every replica of this version finds the same, so
- * what is malformed can be refused by all of them alike, and need not stop any.
+ * Parses the payload of a committed session entry. Every replica of this version parses any payload
+ * identically, so all of them can refuse a malformed record alike and none has to stop.
  *
- * @throws UnknownRecordVersion for a record of a later version: what that version makes of it is not known here,
- *   so to refuse it could make this replica another than those that know.
+ * @throws UnknownRecordVersion for a record of a later version. Its effect is unknown here, so refusing it
+ *   could make this replica diverge from those that understand it.
  */
 export function parseSessionRecord(bytes: Uint8Array): SessionRecord | MalformedRecord {
   const version = bytes[0] ?? 0;
@@ -141,11 +150,11 @@ export function parseSessionRecord(bytes: Uint8Array): SessionRecord | Malformed
   }
 }
 
-/** Written by a later version than this. */
+/** Thrown for a session record whose format version is newer than this release supports. */
 export class UnknownRecordVersion extends Error {
   constructor(version: number) {
     super(
-      `it is a session entry of version ${version}, and this release knows up to ${VERSION}; upgrade this replica`,
+      `the session entry has version ${version}, but this release supports only up to ${VERSION}; upgrade this replica`,
     );
     this.name = 'UnknownRecordVersion';
   }

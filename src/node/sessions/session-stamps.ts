@@ -3,13 +3,13 @@ import type { RaftState } from '../../raft/state.ts';
 import { LeaderTime, type Leading } from './leader-time.ts';
 import type { SessionTable } from './session-table.ts';
 
-/** What is looked at of the core. */
+/** The part of the core's state that `SessionStamps` reads. */
 export type LeaderState = Pick<RaftState, 'role' | 'hardState' | 'appliedIndex' | 'termStartIndex'>;
 
 /**
- * Stamps the session entries that this replica proposes, and sees that replicated time goes on while a leader
- * has sessions and nobody sends anything: then it proposes an entry with nothing but the time, every half of a
- * `timeStepMaxMs`. Without sessions it proposes nothing.
+ * Timestamps the session entries that this replica proposes, and keeps replicated time advancing while
+ * sessions are idle. An idle leader proposes a timestamp-only entry every `timeStepMaxMs / 2`. It proposes
+ * nothing while there are no sessions.
  */
 export class SessionStamps {
   readonly #clock: Clock;
@@ -20,7 +20,7 @@ export class SessionStamps {
   #timer: TimerHandle | null = null;
   #stampedAt = 0;
 
-  /** @param propose - proposes an entry with nothing but this stamp. */
+  /** @param propose - Proposes an entry that contains only this timestamp. */
   constructor(
     clock: Clock,
     table: () => Pick<SessionTable, 'size' | 'timeMs' | 'timeStepMaxMs'>,
@@ -31,7 +31,7 @@ export class SessionStamps {
     this.#propose = propose;
   }
 
-  /** Called after every drain of the core, and with null once there is no core. */
+  /** Called after every drain of the core's effects, and with null when the core has stopped. */
   look(state: LeaderState | null): void {
     this.#leading = state === null ? null : leadingOf(state);
     if (this.#leading === null || this.#table().size === 0) {
@@ -42,7 +42,10 @@ export class SessionStamps {
     if (this.#timer === null) this.#arm(this.#intervalMs);
   }
 
-  /** For an entry that is proposed now; 0, which moves nothing, while this replica does not lead. */
+  /**
+   * Returns the timestamp for an entry proposed now. If this replica is not the leader it returns 0, which
+   * does not advance replicated time.
+   */
   stamp(): number {
     this.#stampedAt = this.#clock.now();
     return this.#leading === null ? 0 : this.#time.reckon(this.#stampedAt, this.#leading, this.#table());

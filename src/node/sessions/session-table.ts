@@ -4,18 +4,24 @@ import { RenewedMap } from '../renewed-map.ts';
 import { type Place, Row } from '../row.ts';
 import type { MalformedRecord, SessionCommand, SessionId, SessionRecord } from './session-record.ts';
 
-/** What became of a session entry when it was applied; equal on every replica. */
+/** The outcome of applying a session entry. It is the same on every replica. */
 export type SessionOutcome =
   | { readonly kind: 'opened'; readonly id: SessionId; readonly window: number }
-  /** The state machine answered the command with this entry; `result` is what is kept for retries, null: nothing. */
+  /**
+   * This entry executed the command. `result` holds the bytes stored for retries, or null if none could be
+   * stored.
+   */
   | {
       readonly kind: 'executed';
       readonly result: Uint8Array | null;
-      /** It is no more than something like the answer. */
+      /** True if `result` only approximates the state machine's result. */
       readonly isLoose?: boolean;
       readonly answer: Answer;
     }
-  /** The entry `index` did before. This is what was kept of the answer then, and nothing was applied now. */
+  /**
+   * The earlier entry at `index` executed the command, so nothing was applied now. `result` is what was
+   * stored then.
+   */
   | {
       readonly kind: 'repeated';
       readonly result: Uint8Array;
@@ -25,7 +31,10 @@ export type SessionOutcome =
     }
   | { readonly kind: 'closed' }
   | { readonly kind: 'timed' }
-  /** Nothing was applied now; with `result-dropped` the entry `index` did before. */
+  /**
+   * The entry was refused and nothing was applied. With `result-dropped`, the earlier entry at `index`
+   * executed the command.
+   */
   | {
       readonly kind: 'refused';
       readonly reason: SessionRefusal;
@@ -34,11 +43,17 @@ export type SessionOutcome =
     };
 
 /**
- * - `session-gone`: never opened, closed, expired, or evicted: the table has no way to tell which.
- * - `acknowledged`: the client itself said before that it wants no answer to this sequence any more.
- * - `result-dropped`: it was applied, once; the result could not be kept, or had to make place for later ones.
- * - `other-command`: another one was applied under this sequence. The table does not know: whoever answers looks.
- * - `beyond-window`, `malformed`: no correct client sends that.
+ * The reason why a session entry was refused.
+ *
+ * - `session-gone`: the session was never opened, or was closed, expired or evicted. The table cannot
+ *   distinguish these cases.
+ * - `acknowledged`: the client has already declared that it no longer needs the result for this sequence
+ *   number.
+ * - `result-dropped`: the command was applied once, but its result could not be stored or was evicted by
+ *   later results.
+ * - `other-command`: a different command was applied under this sequence number. The responding replica
+ *   detects this, not the table.
+ * - `beyond-window`, `malformed`: a correct client never causes these.
  */
 export type SessionRefusal =
   | 'session-gone'
@@ -48,22 +63,25 @@ export type SessionRefusal =
   | 'beyond-window'
   | 'malformed';
 
-/** Either what became of the entry, or a command that is to be applied now; then call `keep` with what came of it. */
+/**
+ * Either the final outcome of an entry, or a command to execute now. After executing it, call `keep` with its
+ * result.
+ */
 export type SessionVerdict =
   | SettledOutcome
   | { readonly kind: 'execute'; readonly command: Uint8Array; keep(answer: KeptAnswer): void };
 
 type SettledOutcome = Exclude<SessionOutcome, { readonly kind: 'executed' }>;
 
-/** What was done since the node was opened. No part of the table. */
+/** Counters since the node was opened. They are not part of the replicated table. */
 export interface SessionCounts {
   expired: number;
   evicted: number;
-  /** Retries answered with the result of the first attempt. */
+  /** The number of retries that were answered with the first attempt's result. */
   repeated: number;
 }
 
-/** The whole table as plain data, in its order: least recently active first. Never changed once made. */
+/** An immutable copy of the session table as plain data, with the least recently active session first. */
 export interface SessionTableContent {
   readonly timeMs: number;
   readonly timeStepMaxMs: number;
@@ -77,22 +95,30 @@ export interface SessionContent {
   readonly window: number;
   readonly lastActiveMs: number;
   readonly lowestUnanswered: number;
-  /** In the order they were executed. */
+  /** The stored results, in the order in which their commands were executed. */
   readonly results: readonly KeptResult[];
 }
 
 export interface KeptAnswer {
-  /** null: none, or dropped. That it was executed is still known. */
+  /**
+   * The encoded result, or null if it was never stored or has been dropped. The command is known to have been
+   * executed either way.
+   */
   readonly bytes: Uint8Array | null;
-  /** The state machine refused the command: the bytes are those of a refusal, not of a result. */
+  /**
+   * True if the state machine refused the command, so that the bytes encode a refusal rather than a result.
+   */
   readonly isRefusal: boolean;
-  /** The bytes are no more than something like the result. No part of the table: only who executed the command knows. */
+  /**
+   * True if the bytes only approximate the result. This is not saved in snapshots, so only a replica that
+   * executed the command knows it.
+   */
   readonly isLoose?: boolean;
 }
 
 export interface KeptResult extends KeptAnswer {
   readonly sequence: number;
-  /** Of the entry that executed it. */
+  /** The index of the entry that executed the command. */
   readonly index: Index;
 }
 
@@ -101,7 +127,10 @@ interface Session {
   readonly timeoutMs: number;
   readonly window: number;
   lastActiveMs: number;
-  /** Nothing below is kept; `lowestUnanswered <= sequence < lowestUnanswered + window` for all that is. */
+  /**
+   * Results below this sequence number are discarded. Every stored result has `lowestUnanswered <= sequence <
+   * lowestUnanswered + window`.
+   */
   lowestUnanswered: number;
   readonly results: RenewedMap<number, HeldResult>;
 }
@@ -109,43 +138,47 @@ interface Session {
 interface HeldResult extends KeptResult {
   bytes: Uint8Array | null;
   isRefusal: boolean;
-  /** Among those that have bytes. */
+  /** This result's node in the list of results that still have bytes, or null if it has none. */
   place: Place<HeldResult> | null;
 }
 
 /**
- * The sessions of the cluster's clients and what they were answered (dissertation 6.3): pure, and a function of
- * the log alone, so that it is the same on every replica that applied the same index. It is never given a clock
- * or an option; see `SessionLimits`.
+ * The cluster's client sessions and their stored results (dissertation 6.3). The table is a pure function of
+ * the log, so it is identical on every replica that has applied the same index. It never reads a clock or a
+ * local option; see `SessionLimits`.
  *
- * **At most once.** A command is executed only while its session is in the table, its sequence is not below
- * `lowestUnanswered`, and there is no result of it. When it is executed, one is kept. What takes it away again
- * (an acknowledgement, expiry, eviction, closing) leaves behind a `lowestUnanswered` above it, or no session of
- * that id for ever, since ids never recur: either refuses every later attempt. Bytes that are dropped leave the
- * fact behind. So no path leads from "executed" back to "execute".
+ * **At most once.** A command is executed only if its session is in the table, its sequence number is not
+ * below `lowestUnanswered`, and no result is recorded for it. Executing it records a result. An
+ * acknowledgement removes that record but raises `lowestUnanswered` above it. Expiry, eviction and closing
+ * remove the session, whose id is never reused. In either case every later attempt is refused. Dropping a
+ * result's bytes keeps the record. So an executed command can never be executed again.
  *
- * **Time.** Replicated time moves by stamps in entries: never back, and by `timeStepMaxMs` at most in one entry,
- * which is no more than a quarter of any timeout it was opened with (session-limits.ts). However wrong the clock of a
- * leader is, one entry therefore expires nobody who was active a little before; and since the leader's own
- * reckoning takes a jump of its clock for one such step (leader-time.ts), a jump of any size costs a session at
- * most that much of its timeout. Only a clock that runs too fast all the time makes sessions expire early, by as
- * much as it is too fast.
+ * **Time.** Replicated time advances by the timestamps in entries. It never goes backwards, and one entry
+ * advances it by at most `timeStepMaxMs`, which is at most a quarter of any session's timeout
+ * (session-limits.ts). However wrong a leader's clock is, one entry therefore cannot expire a recently active
+ * session. The leader also counts a jump of its clock as one such step (leader-time.ts), so a jump of any
+ * size costs a session at most that much of its timeout. Only a clock that runs fast continuously makes
+ * sessions expire early, in proportion to its error.
  *
- * **Bounds.** `sessionsMax` sessions, `window` results each, `resultBytesMax` bytes in all of them.
+ * **Bounds.** The table holds at most `sessionsMax` sessions, `window` results per session, and
+ * `resultBytesMax` bytes of results in total.
  */
 export class SessionTable {
   readonly #counts: SessionCounts;
-  /** By the index of their ids, for no two share one. Least recently active first. */
+  /** The sessions, keyed by the unique index in their id, with the least recently active first. */
   readonly #sessions = new RenewedMap<Index, Session>();
-  /** The one at the end of them, whose next command moves nothing. */
+  /** The most recently active session. Its next command needs no reordering of `#sessions`. */
   #latest: Session | null = null;
-  /** The results that have bytes, in the order of the entries that executed them. */
+  /** The results that still have bytes, in the order of the entries that executed them. */
   readonly #kept = new Row<HeldResult>();
   #resultBytes = 0;
   #timeMs = 0;
   #timeStepMaxMs = 0;
   #resultBytesMax = 0;
-  /** No session expires before; a bound that spares a look at each of them, and no state. */
+  /**
+   * A lower bound on the next expiry, which avoids scanning all sessions for every entry. It is a cache, not
+   * replicated state.
+   */
   #nextExpiryMs = Number.POSITIVE_INFINITY;
 
   constructor(counts: SessionCounts) {
@@ -176,22 +209,28 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** Replicated time: milliseconds of no clock in particular. */
+  /** The replicated time in milliseconds. It is not tied to any real clock. */
   get timeMs(): number {
     return this.#timeMs;
   }
 
-  /** The smallest that any session was opened with since there were none. 0 before the first. */
+  /**
+   * The smallest `timeStepMaxMs` of any session opened since the table was last empty, or 0 before the first
+   * session.
+   */
   get timeStepMaxMs(): number {
     return this.#timeStepMaxMs;
   }
 
-  /** Of results kept. */
+  /** The total size of the stored results. */
   get resultBytes(): number {
     return this.#resultBytes;
   }
 
-  /** As it is now; what is done later does not show in it. The bytes of results are shared, not copied. */
+  /**
+   * Returns a copy of the table that later changes do not affect. The bytes of results are shared, not
+   * copied.
+   */
   content(): SessionTableContent {
     return {
       timeMs: this.#timeMs,
@@ -209,7 +248,7 @@ export class SessionTable {
     };
   }
 
-  /** @param index - of the entry. */
+  /** @param index - The log index of the entry that contains the record. */
   apply(index: Index, record: SessionRecord | MalformedRecord): SessionVerdict {
     if (record.kind === 'malformed') return refused('malformed', `the entry is malformed: ${record.reason}`);
     this.#advance(record.stampMs);
@@ -240,8 +279,8 @@ export class SessionTable {
   }
 
   /**
-   * The new session is the one active last, so it is never evicted by its own opening. Where sessions were
-   * opened with different steps, the smallest holds, for it was made for the shortest timeout.
+   * Opens a session. It is the most recently active, so its own opening never evicts it. If sessions have
+   * different time steps, the smallest applies, because it was chosen for the shortest timeout.
    */
   #open(index: Index, record: Extract<SessionRecord, { kind: 'open' }>): SettledOutcome {
     const { salt, timeoutMs, window, sessionsMax, resultBytesMax, timeStepMaxMs } = record;
@@ -309,7 +348,9 @@ export class SessionTable {
     return { kind: 'repeated', result: bytes, isRefusal, index, ...(isLoose === true && { isLoose }) };
   }
 
-  /** The salt of another cluster's session is another. */
+  /**
+   * Looks up a session. The salt must match, because a session of another cluster can have the same index.
+   */
   #find({ index, salt }: SessionId): Session | undefined {
     const session = this.#sessions.get(index);
     return session?.id.salt === salt ? session : undefined;
@@ -328,7 +369,7 @@ export class SessionTable {
     const { lowestUnanswered, results } = session;
     if (below <= lowestUnanswered) return;
     session.lowestUnanswered = below;
-    // Most commands answer for the one before them, and a window of results stands behind that.
+    // Fast path: most commands acknowledge exactly one result, so avoid scanning a full window of results.
     if (below === lowestUnanswered + 1) {
       const result = results.get(lowestUnanswered);
       if (result !== undefined) this.#forget(session, result);
@@ -339,7 +380,10 @@ export class SessionTable {
     }
   }
 
-  /** One that is larger than all may be together makes no place for itself by driving out the others. */
+  /**
+   * Stores a result. If it alone exceeds `resultBytesMax`, its bytes are dropped instead of evicting the
+   * other results.
+   */
   #keep(session: Session, result: HeldResult): void {
     session.results.set(result.sequence, result);
     this.#hold(result);
@@ -358,7 +402,10 @@ export class SessionTable {
       this.#drop(this.#kept.first.value);
   }
 
-  /** Its bytes alone: that it was executed stays, and so does the order of its session's results. */
+  /**
+   * Drops only a result's bytes. The record that the command was executed stays, as does the order of the
+   * session's results.
+   */
   #drop(result: HeldResult): void {
     if (result.place !== null) this.#kept.leave(result.place);
     this.#resultBytes -= result.bytes?.length ?? 0;
@@ -387,7 +434,7 @@ export class SessionTable {
   }
 }
 
-/** The last moment of replicated time at which it lives. */
+/** Returns the last moment of replicated time at which the session is still alive. */
 function expiryOf({ lastActiveMs, timeoutMs }: Session): number {
   return lastActiveMs + timeoutMs;
 }

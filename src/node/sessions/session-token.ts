@@ -1,13 +1,15 @@
 import type { SessionId } from './session-record.ts';
 
 /**
- * A session as plain data, for another replica, or another process, to go on with. It tells what was unanswered
- * when it was read: read it anew after each answer, and store it, with the command, before a call whose outcome
- * must not be lost with this process.
+ * A session as plain data, with which another replica or process can continue it. A token records which
+ * commands were unanswered when it was read, so read it again after each result. If a call's outcome must
+ * survive this process, store the token together with the command before making the call.
  */
 export interface SessionToken {
   readonly id: string;
-  /** Sequences below `nextSequence` that had no answer and were not given up, ascending. */
+  /**
+   * The sequence numbers below `nextSequence` that were neither answered nor given up, in ascending order.
+   */
   readonly unanswered: readonly number[];
   readonly nextSequence: number;
   readonly window: number;
@@ -17,7 +19,7 @@ export function formatSessionId({ index, salt }: SessionId): string {
   return `${index}.${salt}`;
 }
 
-/** @throws RangeError for what no session can have given. */
+/** @throws RangeError if no session could have produced this token. */
 export function parseSessionToken(token: SessionToken): { id: SessionId; token: SessionToken } {
   const { id, unanswered, nextSequence, window } = (token ?? {}) as Partial<SessionToken>;
   const [, index = '', salt = ''] = /^(\d{1,16})\.([0-9a-f]{16})$/.exec(String(id)) ?? [];
@@ -34,7 +36,7 @@ export function parseSessionToken(token: SessionToken): { id: SessionId; token: 
   }
   const [lowest = nextSequence] = unanswered;
   if (nextSequence - lowest > window)
-    throw wrong(`unanswered ${lowest}, more than ${window} before the next`);
+    throw wrong(`unanswered ${lowest}, which is more than ${window} below nextSequence`);
   const copy = { id: `${index}.${salt}`, unanswered: [...unanswered], nextSequence, window };
   return { id: { index: Number(index), salt }, token: copy };
 }
@@ -44,5 +46,5 @@ function isCount(value: unknown): value is number {
 }
 
 function wrong(what: string): RangeError {
-  return new RangeError(`this is no token of a session: ${what}`);
+  return new RangeError(`invalid session token: ${what}`);
 }

@@ -5,17 +5,19 @@ import type { ChunkReader } from './chunk-reader.ts';
 import type { KeptResult, SessionContent, SessionTableContent } from './session-table.ts';
 
 /**
- * Every snapshot begins with a head of the node's own, the table of sessions, and goes on with the chunks of the
- * user's state machine. The content's digest is over both, so the head has no checksum of its own.
+ * Every snapshot starts with a header that holds the session table, followed by the chunks of the user's
+ * state machine. The snapshot's digest covers both, so the header has no checksum of its own. Its fields,
+ * with sizes in bytes:
  *
  *     magic 4, version 1, length of the table in bytes 8,
  *     the table: time 8, timeStepMax 8, resultBytesMax 8, number of sessions 8, and each session:
  *       index 8, salt 8, timeout 8, window 8, lastActive 8, lowestUnanswered 8, number of results 8, and each:
  *         sequence 8, index 8, length 8 (-1: dropped; from -2 down: a refusal, of -2 - length bytes), bytes
  *
- * Version 1 has no refusals, and is written while there are none: so a replica that knows nothing else is served by
- * one that does. Numbers are doubles, little-endian. Sessions and results stand in the table's own order, which is a part of
- * its state: equal tables are equal bytes, so that a broken transfer can go on from another leader.
+ * Version 1 cannot store refusals. It is written whenever the table has none, so that a replica that reads
+ * only version 1 can still receive the snapshot. Numbers are little-endian doubles. Sessions and results are
+ * written in the table's own order, which is part of its state. Equal tables therefore give equal bytes, so
+ * an interrupted transfer can resume from another leader.
  */
 const MAGIC = 'KTKS';
 const VERSIONS = [1, 2];
@@ -26,15 +28,17 @@ const RESULT_BYTES = 24;
 const PIECE_BYTES = 64 * 1024;
 
 /**
- * The head, in pieces that are made while they are read, and the user's chunks after it.
+ * Yields the snapshot header, encoded lazily in chunks, followed by the user's chunks.
  *
- * @param chunks - undefined of a program without types that returns none: no snapshot, however short, is made of that.
+ * @param chunks - The result of the user's `snapshot()`. Untyped code may return undefined, which fails the
+ *   snapshot rather than producing an empty one.
  */
 export function withSnapshotHead(
   content: SessionTableContent,
   chunks: Chunks | Promise<Chunks> | undefined,
 ): AsyncGenerator<Uint8Array> {
-  // Whoever reads it hears of it; until then nobody does, and the process would end for that.
+  // The reader sees a rejection when it reaches the chunks. Until then it would be an unhandled rejection and
+  // end the process.
   if (isPromiseLike(chunks)) chunks.then(undefined, () => {});
   return headAndChunks(content, chunks);
 }
@@ -44,11 +48,12 @@ async function* headAndChunks(
   chunks: Chunks | Promise<Chunks> | undefined,
 ): AsyncGenerator<Uint8Array> {
   yield* inPieces(encodeHead(content));
-  // That of an async function, which the type of a state machine leaves out, and a program without types may have.
+  // Accept a promise too. The `StateMachine` type does not allow an async `snapshot()`, but untyped code may
+  // have one.
   const given: unknown = await chunks;
   if (!isIterable(given)) {
     throw new TypeError(
-      `snapshot() gives its bytes in chunks, such as [Buffer.from(text)]; found ${typeof given}`,
+      `snapshot() must return an iterable of chunks, such as [Buffer.from(text)]; found ${typeof given}`,
     );
   }
   yield* given;
@@ -62,9 +67,9 @@ function isIterable(given: unknown): given is Chunks {
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /**
- * The table of a head; the reader stands at the user's first byte then.
+ * Reads the session table from a snapshot's header, and leaves `reader` at the first byte of the user's data.
  *
- * @param contentBytes - of the whole snapshot, head included.
+ * @param contentBytes - The size of the complete snapshot, including the header.
  * @throws StorageRefused
  */
 export async function readSnapshotHead(
@@ -75,21 +80,21 @@ export async function readSnapshotHead(
   if (head === null || head.toString('latin1', 0, 4) !== MAGIC) {
     throw new StorageRefused(
       'other-format',
-      'the snapshot does not begin with a table of sessions: it is none of this program, or of another version. ' +
-        'Use the version that wrote it, or begin with an empty directory: the replica comes back from the others.',
+      'the snapshot does not begin with a session table, so it was written by another program or version. ' +
+        'Use the version that wrote it, or start with an empty directory so that the replica recovers from the others.',
     );
   }
   const version = head.readUInt8(4);
   if (!VERSIONS.includes(version)) {
     throw new StorageRefused(
       'other-format',
-      `the snapshot begins with a table of sessions of version ${version}, and this version reads ${VERSIONS.join(' and ')} only. ` +
-        'Use the version that wrote it, or begin with an empty directory: the replica comes back from the others.',
+      `the snapshot's session table has version ${version}, but this release reads only ${VERSIONS.join(' and ')}. ` +
+        'Use the version that wrote it, or start with an empty directory so that the replica recovers from the others.',
     );
   }
   const length = readWholeLE(head, 5);
   if (!Number.isSafeInteger(length) || length < TABLE_BYTES || length > contentBytes - HEAD_BYTES) {
-    throw damaged(`its length is said to be ${length} of ${contentBytes} bytes in all`);
+    throw damaged(`its declared length is ${length}, in a snapshot of ${contentBytes} bytes`);
   }
   return new TableReader(reader, length, version).table();
 }
@@ -144,7 +149,7 @@ function numbers(...values: readonly number[]): Buffer {
   return bytes;
 }
 
-/** Never reads beyond the length that the head gives, nor makes room for more. */
+/** Parses the session table. It never reads or allocates more than the length declared in the header. */
 class TableReader {
   readonly #reader: ChunkReader;
   #left: number;
@@ -163,7 +168,7 @@ class TableReader {
     for (let left = count; left > 0; left -= 1) {
       const session = await this.#session();
       const name = `${session.id.index}.${session.id.salt}`;
-      if (seen.has(name)) throw damaged(`session ${session.id.index} is there twice`);
+      if (seen.has(name)) throw damaged(`session ${session.id.index} appears twice`);
       seen.add(name);
       sessions.push(session);
     }
@@ -182,9 +187,9 @@ class TableReader {
       const result = await this.#result();
       const { sequence } = result;
       if (sequence < lowestUnanswered || sequence >= lowestUnanswered + window) {
-        throw damaged(`sequence ${sequence} outside of the window from ${lowestUnanswered}`);
+        throw damaged(`sequence ${sequence} is outside the window that starts at ${lowestUnanswered}`);
       }
-      if (results.has(sequence)) throw damaged(`sequence ${sequence} is there twice`);
+      if (results.has(sequence)) throw damaged(`sequence ${sequence} appears twice`);
       results.set(sequence, result);
     }
     return {
@@ -211,7 +216,8 @@ class TableReader {
     const bytes = await this.#take(8 * count);
     return Array.from({ length: count }, (_, position) => {
       const value = readWholeLE(bytes, 8 * position);
-      if (!Number.isSafeInteger(value) || value < 0) throw damaged(`${value} where a count belongs`);
+      if (!Number.isSafeInteger(value) || value < 0)
+        throw damaged(`expected a non-negative integer, found ${value}`);
       return value;
     });
   }
@@ -220,7 +226,7 @@ class TableReader {
     if (length > this.#left) throw damaged('it ends in the middle of a session');
     this.#left -= length;
     const bytes = await this.#reader.take(length);
-    if (bytes === null) throw damaged('the snapshot ends within it');
+    if (bytes === null) throw damaged('the snapshot ends in the middle of the table');
     return bytes;
   }
 }
@@ -228,7 +234,7 @@ class TableReader {
 function damaged(how: string): StorageRefused {
   return new StorageRefused(
     'damaged',
-    `the table of sessions at the head of the snapshot is damaged: ${how}. ` +
-      'Keep a copy, then empty the directory: the replica comes back from the others.',
+    `the session table at the start of the snapshot is damaged: ${how}. ` +
+      'Keep a copy, then empty the directory so that the replica recovers from the others.',
   );
 }

@@ -3,7 +3,7 @@ import type { Stalled } from '../../raft/event.ts';
 import type { Index } from '../../raft/log/entry.ts';
 
 export interface StallActions {
-  /** @param forMs - since it last finished anything, or was given something to do. */
+  /** @param forMs - The time since the component last finished anything or was given work. */
   stalled(what: Stalled, forMs: number): void;
   answered(what: Stalled): void;
 }
@@ -14,15 +14,15 @@ export interface StallLimits {
 }
 
 /**
- * Notices that the storage does not finish a write, or the state machine a command, for longer than is bearable. It
- * ends by itself when they go on; nothing is retried or given up for it.
+ * Detects a stall: the storage does not finish a write, or the state machine a command, within the time
+ * limit. The stall ends by itself when they make progress. Nothing is retried or aborted because of it.
  */
 export class StallWatch {
   readonly #storage: Watch;
   readonly #stateMachine: Watch;
   #writesUnderWay = 0;
 
-  /** @param appliedIndex - the last entry that the state machine finished. */
+  /** @param appliedIndex - Returns the index of the last entry that the state machine finished. */
   constructor(clock: Clock, limits: StallLimits, appliedIndex: () => Index, actions: StallActions) {
     this.#storage = new Watch(clock, limits.storageStallMs, {
       stalled: (forMs) => actions.stalled('storage', forMs),
@@ -44,14 +44,14 @@ export class StallWatch {
     if (this.#writesUnderWay === 1) this.#storage.begin();
   }
 
-  /** Writes end in the order in which they began. */
+  /** Records the end of the oldest pending write. Writes end in the order in which they began. */
   writeEnded(): void {
     this.#writesUnderWay -= 1;
     this.#storage.end();
     if (this.#writesUnderWay > 0) this.#storage.begin();
   }
 
-  /** Commands are being applied asynchronously. */
+  /** Records that the state machine has started applying commands asynchronously. */
   applyBegun(): void {
     this.#stateMachine.begin();
   }
@@ -60,23 +60,25 @@ export class StallWatch {
     this.#stateMachine.end();
   }
 
-  /** The boot has ended. */
+  /** Stops watching. Called when the storage is closed. */
   stop(): void {
     this.#storage.stop();
     this.#stateMachine.stop();
   }
 }
 
-/** Something under way that should get on. */
+/** A watchdog for one activity that is expected to make progress. */
 class Watch {
   readonly #clock: Clock;
   readonly #limitMs: number;
   readonly #actions: { stalled(forMs: number): void; answered(): void };
-  /** Whatever shows that it got on without having ended. */
+  /** Returns a number that changes whenever the activity makes progress without ending. */
   readonly #mark: () => number;
-  /** Left running when it ends: the next one begins soon, and finds it. */
+  /**
+   * The timer is left running when an activity ends, because the next one usually starts soon and reuses it.
+   */
   #timer: TimerHandle | null = null;
-  /** When it began, or got on; null when nothing is under way. */
+  /** The time at which the activity started or last made progress, or null if none is in progress. */
   #since: number | null = null;
   #seen = 0;
   #isStalled = false;
@@ -114,7 +116,8 @@ class Watch {
   #arm(delayMs: number): void {
     this.#timer = this.#clock.setTimer(delayMs, () => {
       this.#timer = null;
-      // What completed while the process stood still is let in before it is called late.
+      // Check at the end of the event-loop turn, so that I/O that completed while the process was paused is
+      // handled first and not reported as a stall.
       this.#clock.endOfTurn(() => this.#look());
     });
   }

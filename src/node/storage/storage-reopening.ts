@@ -9,27 +9,32 @@ const REOPEN_AFTER_MS = 20;
 const REOPEN_AFTER_MAX_MS = 2_000;
 
 /**
- * Opens a storage again, as often as it takes. What a failed write left on the disk is unknown, and a second
- * sync that succeeds proves nothing (the kernel may have dropped the pages): the only honest way on is to open
- * the storage anew and believe what is found. The state machine keeps running; the new core is told how far
- * it is.
+ * Reopens a failed storage, retrying for as long as it takes. After a failed write the disk's contents are
+ * unknown, and a later successful sync proves nothing, because the kernel may have dropped the dirty pages.
+ * The only safe course is to reopen the storage and trust what is found there. The state machine keeps
+ * running, and the new core is given its applied index.
  */
 export class StorageReopening {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #failed: (error: unknown, retryInMs: number) => void;
   #stopped = false;
-  /** Ends the wait between two attempts; null while there is none. */
+  /** Ends the wait between two attempts early. Null while not waiting. */
   #cutWaitShort: (() => void) | null = null;
 
-  /** @param failed - told of every attempt that failed, and when the next follows. */
+  /** @param failed - Called for every failed attempt, with the delay before the next one. */
   constructor(clock: Clock, random: Random, failed: (error: unknown, retryInMs: number) => void) {
     this.#clock = clock;
     this.#random = random;
     this.#failed = failed;
   }
 
-  /** null when it was stopped; nothing is open then. @throws what no further attempt would mend. */
+  /**
+   * Repeats `attempt` with backoff until it succeeds. Resolves to null, with nothing left open, if `stop` was
+   * called.
+   *
+   * @throws Any error that retrying cannot fix.
+   */
   async open(attempt: () => Promise<Boot>): Promise<Boot | null> {
     for (let waitMs = REOPEN_AFTER_MS; ; waitMs = Math.min(2 * waitMs, REOPEN_AFTER_MAX_MS)) {
       if (this.#stopped) return null;
@@ -42,7 +47,7 @@ export class StorageReopening {
         if (isFinal(error)) throw error;
         const retryInMs = this.#random.integer(waitMs, 2 * waitMs);
         this.#failed(error, retryInMs);
-        // Whoever was told may have closed the node.
+        // A listener notified of the failure may have closed the node.
         if (!this.#stopped) await this.#wait(retryInMs);
       }
     }

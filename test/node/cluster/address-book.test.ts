@@ -35,8 +35,8 @@ const noHints: readonly Peer[] = [];
 const newcomer = (id: string, incarnation: string, address = id) =>
   ({ member: { id, incarnation }, address }) as unknown as RaftState['newcomers'][number];
 
-describe('whom the transport is told of', () => {
-  it('is everybody listed but this replica, told once while nothing changes', () => {
+describe('the peer list that AddressBook gives the transport', () => {
+  it('has every member except this replica, and is set only once while nothing changes', () => {
     const listed = configuration('1.1', [member('n1'), member('n2'), member('n3')]);
     const { told, follow } = bookOf(listed);
     expect(follow()).toBe(listed);
@@ -45,7 +45,7 @@ describe('whom the transport is told of', () => {
     expect(told).toHaveLength(1);
   });
 
-  it('includes both pairs of one id, unless one of them was at this address', () => {
+  it('includes both incarnations of one id, except one at the address of this replica', () => {
     const { told, follow } = bookOf(
       configuration('1.1', [
         member('n1', 'old'),
@@ -58,7 +58,7 @@ describe('whom the transport is told of', () => {
     expect(told).toEqual([['n2/old@n2', 'n2/new@there']]);
   });
 
-  it('includes who asks to be let in while it asks, but leaves a member where the configuration has it', () => {
+  it('includes a node while it asks to join, but keeps a member at its configured address', () => {
     const { state, told, follow } = bookOf(configuration('1.1', [member('n1'), member('n2')]));
     follow();
     state.newcomers = [newcomer('n2', 'i', 'a-copy'), newcomer('n4', 'x'), newcomer('n1', 'double', 'there')];
@@ -72,13 +72,13 @@ describe('whom the transport is told of', () => {
     expect(told.at(-1)).toEqual(['n2/i@n2', 'n1/double@there']);
   });
 
-  it('puts first whom it asks itself', () => {
+  it('lists the target of a join request before a member with the same id', () => {
     const { told, follow } = bookOf(configuration('1.1', [member('n1'), member('n2')]));
     follow([{ id: 'n2', incarnation: null, address: 'moved' }]);
     expect(told).toEqual([['n2/?@moved', 'n2/i@n2']]);
   });
 
-  it('includes who left with the last configuration, until it is committed and they were told', () => {
+  it('includes removed members until their removal is committed and they have been notified', () => {
     const joint = configuration('1.1', [member('n2')], [member('n1'), member('n2'), member('n3')]);
     const { state, told, follow } = bookOf(joint, configuration('2.1', [member('n1'), member('n2')]));
     state.commitIndex = 1;

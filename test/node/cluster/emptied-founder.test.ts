@@ -14,7 +14,7 @@ afterEach(() => nodes.close());
 
 const list = (...ids: string[]) => ids.map((id) => ({ id, address: id }));
 
-/** A cluster that some founded, and that others joined. */
+/** Bootstraps a cluster with the initial members, then adds the joiners. */
 async function grown(founders: readonly string[], joiners: readonly string[]) {
   const { nodes: first, leader } = await nodes.found(founders);
   await leader.propose(5);
@@ -30,8 +30,8 @@ const isVoterAgain = (node: Node): boolean => {
   return leader !== null && configuration.voters.some((voter) => voter.incarnation === incarnation);
 };
 
-describe('a founder that lost its disk, started with the options of its first start,', () => {
-  it('founds no second cluster, but comes back into the one that it founded alone', async () => {
+describe('a bootstrap node that lost its disk and restarts with its original options', () => {
+  it('rejoins the cluster that it bootstrapped alone instead of creating a second one', async () => {
     const { first, later } = await grown(['n1'], ['n2', 'n3']);
     const clusterId = first[0]?.status().clusterId;
     await first[0]?.close();
@@ -46,19 +46,19 @@ describe('a founder that lost its disk, started with the options of its first st
     expect(leading.status().configuration.voters).toHaveLength(3);
   });
 
-  it('founds none either where too few are left to take it in, and says who they are', async () => {
+  it('creates no second cluster when too few members remain to readmit it, and reports those members', async () => {
     const { first, later } = await grown(['n1'], ['n2']);
     await first[0]?.close();
     const back = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') } });
     await eventually(() => truth(back.status().bootstrap?.knownBy?.[0]?.id === 'n2'));
-    // It asks the one that is left, which can only tell an operator.
+    // The node asks the remaining member, which has no quorum and can only report the request in its status.
     await eventually(() => truth(later[0]?.status().newcomers[0]?.id === 'n1'));
     await later[0]?.close();
     expect(back.status()).toMatchObject({ clusterId: null, role: 'follower', lastIndex: 0 });
     await expect(back.read('', { timeoutMs: 500 })).rejects.toThrow(/the read did not finish/);
   });
 
-  it('founds none with others that lost theirs, while somebody who joined later remembers', async () => {
+  it('creates no second cluster with other wiped members while nodes that joined later still have the data', async () => {
     const { first, later } = await grown(['n1', 'n2'], ['n3', 'n4', 'n5']);
     const clusterId = first[0]?.status().clusterId;
     await Promise.all(first.map((node) => node.close()));
@@ -68,7 +68,7 @@ describe('a founder that lost its disk, started with the options of its first st
     expect([...back, ...later].map((node) => node.status().clusterId)).toEqual(Array(5).fill(clusterId));
   });
 
-  it('founds none over TCP, where the others have to dial it again first', async () => {
+  it('creates no second cluster over TCP, where the others must first reconnect to it', async () => {
     const ids = ['n1', 'n2', 'n3'];
     const ports = await freePorts(ids.length);
     const addressOf = (id: string): string => `127.0.0.1:${ports[ids.indexOf(id)]}`;
@@ -94,8 +94,8 @@ describe('a founder that lost its disk, started with the options of its first st
   });
 });
 
-describe('a founder that lost its disk before the cluster had a leader', () => {
-  it('founds it anew: those that had adopted the id of the first one give it up', async () => {
+describe('a bootstrap node that lost its disk before the cluster had a leader', () => {
+  it('bootstraps a new cluster, and the members that adopted the first cluster id give it up', async () => {
     const members = list('n1', 'n2', 'n3');
     const open = (id: string): Promise<Node> => nodes.open({ id, bootstrap: { members } });
     const [founder, ...others] = await Promise.all(members.map(({ id }) => open(id)));
@@ -110,8 +110,8 @@ describe('a founder that lost its disk before the cluster had a leader', () => {
   });
 });
 
-describe('a replica whose storage is left from another cluster than that of the others', () => {
-  it('says so, and what to empty; the others say whose it is', async () => {
+describe('a replica whose storage is left over from a different cluster than that of its peers', () => {
+  it('reports the mismatch in its status, and its peers report which replica holds the other cluster', async () => {
     const members = list('n1', 'n2', 'n3');
     const storage = memoryStorage();
     const { nodes: before } = await nodes.found(['n1', 'n2', 'n3'], (id) => (id === 'n1' ? { storage } : {}));
@@ -127,8 +127,8 @@ describe('a replica whose storage is left from another cluster than that of the 
   });
 });
 
-describe('a replica of another group, at the address of a member that is stopped,', () => {
-  it('is not let in, and founds its own cluster once it is restarted without the others', async () => {
+describe('a replica of another group that starts at the address of a stopped member', () => {
+  it('is not admitted, and bootstraps its own cluster after a restart without the old members', async () => {
     const members = list('n1', 'n2', 'n3');
     const { nodes: others } = await nodes.found(['n1', 'n2', 'n3'], () => ({ group: 'counters' }));
     const clusterId = others[0]?.status().clusterId;
@@ -138,9 +138,9 @@ describe('a replica of another group, at the address of a member that is stopped
       nodes.open({ id, bootstrap: { members }, group: 'theatre', storage: given });
     const stray = await open('n1', storage);
     await eventually(() => truth(stray.status().bootstrap?.knownBy?.[0]?.clusterId === clusterId));
-    // Longer than the others take to give the place of a silent member to one that they let in.
+    // Wait longer than the others would take to replace an unresponsive member with an admitted one.
     await expect(stray.waitForLeader({ timeoutMs: 1_500 })).rejects.toThrow(
-      'For a new cluster, stop them first',
+      'To create a new cluster instead, stop those servers first',
     );
     expect(stray.status()).toMatchObject({ clusterId: null, lastIndex: 0 });
     await Promise.all([stray, ...others].map((node) => node.close()));
@@ -150,7 +150,10 @@ describe('a replica of another group, at the address of a member that is stopped
   });
 });
 
-/** What a replica leaves that is killed once the id of its cluster is durable, and before its first term or entry is. */
+/**
+ * Creates the storage of a replica that was killed after persisting its cluster id but before its first term
+ * or entry.
+ */
 async function adopted(id: string, given?: string) {
   const storage = memoryStorage();
   const instance = await storage.open({ id });
@@ -160,8 +163,8 @@ async function adopted(id: string, given?: string) {
   return { storage, clusterId };
 }
 
-describe('a founder that was killed once the id of its cluster was durable, and before the first entry was,', () => {
-  it('founds it alone', async () => {
+describe('a bootstrap node that was killed after persisting the cluster id but before the first entry', () => {
+  it('completes the bootstrap of a single-node cluster under that id', async () => {
     const { storage, clusterId } = await adopted('n1');
     const node = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') }, storage });
     await node.waitForLeader();
@@ -169,9 +172,9 @@ describe('a founder that was killed once the id of its cluster was durable, and 
   });
 
   it.each([
-    { those: 'belong nowhere yet', adopters: [] },
-    { those: 'have heard of it', adopters: ['n2', 'n3'] },
-  ])('founds it with others that $those', async ({ adopters }) => {
+    { those: 'have no cluster id yet', adopters: [] },
+    { those: 'have adopted that id', adopters: ['n2', 'n3'] },
+  ])('completes the bootstrap under that id with members that $those', async ({ adopters }) => {
     const members = list('n1', 'n2', 'n3');
     const founder = await adopted('n1');
     const storageOf = async (id: string): Promise<Storage> => {
@@ -187,8 +190,8 @@ describe('a founder that was killed once the id of its cluster was durable, and 
   });
 });
 
-describe('a founder that lost its disk, and was killed while the cluster let it in,', () => {
-  it('leads nothing alone while nobody reaches it, and comes back once they do', async () => {
+describe('a bootstrap node that lost its disk and was killed while being readmitted', () => {
+  it('does not become leader on its own while partitioned, and rejoins once the partition heals', async () => {
     const { first, later } = await grown(['n1'], ['n2', 'n3']);
     const clusterId = first[0]?.status().clusterId ?? '';
     await first[0]?.close();
@@ -209,7 +212,7 @@ describe('a founder that lost its disk, and was killed while the cluster let it 
     expect([back, ...later].map((node) => node.status().clusterId)).toEqual(Array(3).fill(clusterId));
   });
 
-  it('founds another cluster, under another id, once all others of its list say that they hold nothing', async () => {
+  it('bootstraps a cluster with a new id once all other listed members report empty logs', async () => {
     const another = '00000000000000cc';
     const members = list('n1', 'n2', 'n3');
     const open = async (id: string): Promise<Node> => {

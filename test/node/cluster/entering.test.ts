@@ -14,38 +14,41 @@ const list = (...ids: string[]) => ids.map((id) => ({ id, address: id }));
 const openWith = (id: string, members: { id: string; address: string }[]): Promise<Node> =>
   nodes.open({ id, bootstrap: { members } });
 
-describe('two lists that differ', () => {
+describe('two different bootstrap lists', () => {
   it.each([
     ['in order', list('n1', 'n2', 'n3'), list('n1', 'n3', 'n2')],
     ['in length', list('n1', 'n2', 'n3'), list('n1', 'n2', 'n3', 'n4')],
     ['in an address', list('n1', 'n2', 'n3'), [...list('n1', 'n2'), { id: 'n3', address: 'elsewhere' }]],
-  ])('%s found nothing: both sides show both', async (_how, ours, theirs) => {
-    const [first, second, third] = await Promise.all([
-      openWith('n1', ours),
-      openWith('n2', theirs),
-      openWith('n3', ours),
-    ]);
-    await eventually(() => truth(first?.status().bootstrap?.differing.length === 1));
-    expect(first?.status().bootstrap).toEqual({
-      members: ours,
-      unanswered: [],
-      notEmpty: [],
-      differing: [{ id: 'n2', members: theirs }],
-    });
-    expect(second?.status().bootstrap).toEqual({
-      members: theirs,
-      unanswered: [],
-      notEmpty: [],
-      differing: [{ id: 'n1', members: ours }],
-    });
-    expect(third?.status().bootstrap).toBeUndefined();
-    // It goes on asking, and is told the same.
-    const asked = first?.metrics().transport_messages_received_total ?? 0;
-    await eventually(() => truth((first?.metrics().transport_messages_received_total ?? 0) > asked + 5));
-    expect([first, second, third].map((node) => node?.status().clusterId)).toEqual([null, null, null]);
-  });
+  ])(
+    'block the bootstrap if they differ %s, and both nodes report both lists',
+    async (_how, ours, theirs) => {
+      const [first, second, third] = await Promise.all([
+        openWith('n1', ours),
+        openWith('n2', theirs),
+        openWith('n3', ours),
+      ]);
+      await eventually(() => truth(first?.status().bootstrap?.differing.length === 1));
+      expect(first?.status().bootstrap).toEqual({
+        members: ours,
+        unanswered: [],
+        notEmpty: [],
+        differing: [{ id: 'n2', members: theirs }],
+      });
+      expect(second?.status().bootstrap).toEqual({
+        members: theirs,
+        unanswered: [],
+        notEmpty: [],
+        differing: [{ id: 'n1', members: ours }],
+      });
+      expect(third?.status().bootstrap).toBeUndefined();
+      // The coordinator keeps querying and keeps getting the same answer.
+      const asked = first?.metrics().transport_messages_received_total ?? 0;
+      await eventually(() => truth((first?.metrics().transport_messages_received_total ?? 0) > asked + 5));
+      expect([first, second, third].map((node) => node?.status().clusterId)).toEqual([null, null, null]);
+    },
+  );
 
-  it('are no obstacle any more once they are the same', async () => {
+  it('no longer block the bootstrap once they are made equal', async () => {
     const first = await openWith('n1', list('n1', 'n2'));
     const wrong = await openWith('n2', list('n1', 'n2', 'n3'));
     await eventually(() => truth(first.status().bootstrap?.differing.length === 1));
@@ -56,7 +59,7 @@ describe('two lists that differ', () => {
     expect(right.status().clusterId).toBe(first.status().clusterId);
   });
 
-  it('do not hide from a founder that is not on the other list', async () => {
+  it('are reported even to a coordinator that the other list does not name', async () => {
     const stranger = await openWith('n9', list('n9', 'n2'));
     const second = await openWith('n2', list('n1', 'n2'));
     await eventually(() => truth(stranger.status().bootstrap?.differing.length === 1));
@@ -65,15 +68,15 @@ describe('two lists that differ', () => {
   });
 });
 
-describe('what a founder waits for', () => {
-  it('is heard by who listens right after opening it', async () => {
+describe('the bootstrap-waiting event', () => {
+  it('reaches a listener that is attached right after open() resolves', async () => {
     const node = await openWith('n1', list('n1', 'n2'));
     expect(await next(node, 'bootstrap-waiting')).toMatchObject({ unanswered: ['n2'] });
   });
 });
 
-describe('a founder that left the cluster', () => {
-  it('is reached no more by those that it founded it with', async () => {
+describe('a bootstrap node that was removed from the cluster', () => {
+  it('is dropped from the peer list of the other initial members', async () => {
     let reached: readonly string[] = [];
     const { leader } = await nodes.found(['n1', 'n2', 'n3'], (id) => {
       const transport = nodes.network.transport(id);
@@ -92,9 +95,9 @@ describe('a founder that left the cluster', () => {
   });
 });
 
-describe('an emptied disk', () => {
+describe('wiping disks', () => {
   it.each(['n1', 'n2'])(
-    'of %s brings it back by itself, with the same flags, as another member',
+    'lets %s rejoin automatically as a new incarnation, with the same options',
     async (wiped) => {
       const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
       const all = [leader, ...followers];
@@ -123,7 +126,7 @@ describe('an emptied disk', () => {
     },
   );
 
-  it('of two of three waits for an operator, who sees who is missing and who asks', async () => {
+  it('of two of three members leaves the cluster waiting for an operator, with missing voters and newcomers in the status', async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
     await leader.propose(5);
     const all = [leader, ...followers];
@@ -149,8 +152,8 @@ describe('an emptied disk', () => {
   });
 });
 
-describe('a member that moved', () => {
-  it('is found at its new address', async () => {
+describe('a member that restarts at a new address', () => {
+  it('catches up there, and the configuration is updated', async () => {
     const storage = memoryStorage();
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], (id) =>
       id === 'n3' ? { storage } : {},
@@ -172,7 +175,7 @@ describe('a member that moved', () => {
   });
 });
 
-/** Somebody whom the node asks, and who answers as the test says. */
+/** Opens a fake seed that answers the node's join requests with the outcome that the test chooses. */
 async function answering(node: { id: string }, outcome: (asked: Envelope) => JoinOutcome | null) {
   const transport = nodes.network.transport('seed');
   await transport.open({
@@ -194,10 +197,10 @@ async function answering(node: { id: string }, outcome: (asked: Envelope) => Joi
   return transport;
 }
 
-describe('the answer to a request to join', () => {
+describe('the answer to a join request', () => {
   const join = { seeds: [{ id: 'seed', address: 'seed' }] };
 
-  it('retired stops the replica for good', async () => {
+  it('`retired` stops the replica permanently', async () => {
     const transport = await answering({ id: 'n1' }, () => 'retired');
     const node = await nodes.open({ id: 'n1', join });
     const { error } = await next(node, 'stopped');
@@ -206,7 +209,7 @@ describe('the answer to a request to join', () => {
     await transport.close();
   });
 
-  it('boot-went-back empties the storage, and the replica asks as another', async () => {
+  it('`boot-went-back` wipes the storage, and the replica asks again as a new incarnation', async () => {
     const asked: string[] = [];
     const transport = await answering({ id: 'n1' }, ({ from }) => {
       asked.push(`${from.incarnation} ${from.boot}`);
@@ -224,7 +227,7 @@ describe('the answer to a request to join', () => {
     await transport.close();
   });
 
-  it('boot-went-back stops a replica whose state machine remembers, its storage emptied', async () => {
+  it('`boot-went-back` wipes the storage and stops a replica whose state machine already has state', async () => {
     const members = [...list('n1', 'n2'), { id: 'seed', address: 'seed' }];
     const storage = memoryStorage();
     const { leader, followers } = await nodes.found(['n1', 'n2'], (id) => (id === 'n1' ? { storage } : {}));
@@ -249,7 +252,7 @@ describe('the answer to a request to join', () => {
     expect(again.status().incarnation).not.toBe(incarnation);
   });
 
-  it('of another run, or to nobody who asked, is no news', async () => {
+  it('is ignored if it is unsolicited or meant for another boot or incarnation', async () => {
     const transport = await answering({ id: 'n1' }, () => null);
     const node = await nodes.open({ id: 'n1', join });
     const answers: unknown[] = [];

@@ -14,7 +14,10 @@ const listing = (...ids: string[]): Configuration => ({
   voters: ids.map(member),
 });
 
-/** A replica that belongs to no cluster, or holds a log with one configuration, the only one. */
+/**
+ * Sets up `Joining` for a replica that has no cluster (null), or whose log contains just the given
+ * configuration.
+ */
 function joiningOf(configuration: Configuration | null, seeds: string[] = ['s1', 's2']) {
   const clock = new ManualClock();
   const told: string[] = [];
@@ -62,8 +65,8 @@ function joiningOf(configuration: Configuration | null, seeds: string[] = ['s1',
   return { clock, told, state, joining, answer };
 }
 
-describe('asking to be let in', () => {
-  it('is done by a replica that holds nothing, again and again, until it hears a leader', () => {
+describe('join requests', () => {
+  it('are sent repeatedly by a replica without data until it has a leader', () => {
     const { clock, told, state, joining } = joiningOf(null);
     joining.look();
     clock.advance(299);
@@ -81,7 +84,7 @@ describe('asking to be let in', () => {
     expect([clock.timersSet, joining.hints]).toEqual([0, []]);
   });
 
-  it('goes on while the leader is nobody that its own log lists, who could not be answered', () => {
+  it('continue while the local log does not list the leader, whose address is therefore unknown', () => {
     const { clock, told, state, joining, answer } = joiningOf(listing('n1', 'n2'));
     state.leader = { id: 'n7', incarnation: 'i' };
     joining.look();
@@ -93,7 +96,7 @@ describe('asking to be let in', () => {
     expect(told.slice(4)).toEqual(['ask n7 here 9', 'ask n2 here 9', 'ask s1 here 9', 'ask s2 here 9']);
   });
 
-  it('is not done by who was just invited, or has just founded a cluster, though it waited for long', () => {
+  it('are postponed once the replica adopts a cluster id, however long it has already waited', () => {
     const { clock, told, state, joining } = joiningOf(null);
     joining.look();
     clock.advance(299);
@@ -104,7 +107,7 @@ describe('asking to be let in', () => {
     expect(told).toEqual(['ask s1 here 0', 'ask s2 here 0']);
   });
 
-  it('is done by a member only after two of its longest election timeouts without a leader', () => {
+  it('are sent by a member only after two maximum election timeouts without a leader', () => {
     const { clock, told, joining, state } = joiningOf(listing('n1', 'n2'), []);
     joining.look();
     clock.advance(2 * defaultRaftOptions.electionTimeoutMaxMs - 1);
@@ -119,7 +122,7 @@ describe('asking to be let in', () => {
     expect(told).toHaveLength(1);
   });
 
-  it('is never done by a sole voter, by one that knows nobody, or by one that was removed', () => {
+  it('are never sent by a sole voter, a replica without seeds, or a removed replica', () => {
     const [sole, lonely, removed] = [joiningOf(listing('n1')), joiningOf(null, []), joiningOf(listing('n2'))];
     removed.state.removed = true;
     for (const { joining, clock, told } of [sole, lonely, removed]) {
@@ -129,7 +132,7 @@ describe('asking to be let in', () => {
     }
   });
 
-  it('takes the operator’s absence for a removal only where it was a member once', () => {
+  it('answered with `waiting-for-operator` mean removal only for a former member', () => {
     const stranger = joiningOf(null);
     const member = joiningOf(listing('n1', 'n2'));
     member.state.wasMember = true;
@@ -142,7 +145,7 @@ describe('asking to be let in', () => {
     expect(member.told).toContain('removed');
   });
 
-  it('is done without a wait by a member that its own log has removed, once it hears no leader', () => {
+  it('are sent immediately by a member that its own log shows as removed, once it has no leader', () => {
     const { clock, told, state, joining, answer } = joiningOf(listing('n2'), []);
     state.wasMember = true;
     state.leader = { id: 'n2', incarnation: 'i' };
@@ -153,7 +156,8 @@ describe('asking to be let in', () => {
     joining.look();
     clock.advance(0);
     expect(told).toEqual(['ask n2 here 9']);
-    // It was added again: a leader that came after its log ends is heard before the answer of the one before.
+    // The replica was added again, and a leader that its log does not list makes contact before the previous
+    // leader's answer arrives.
     state.leader = { id: 'n7', incarnation: 'i' };
     answer('waiting-for-operator');
     expect(told).not.toContain('removed');
@@ -162,7 +166,7 @@ describe('asking to be let in', () => {
     expect(told).toContain('removed');
   });
 
-  it('hears no answer that it did not ask for', () => {
+  it('must be pending for an answer to be accepted', () => {
     const { told, clock, joining, answer } = joiningOf(null);
     joining.look();
     answer('retired');

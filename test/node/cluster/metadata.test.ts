@@ -8,11 +8,11 @@ const three = ['a', 'b', 'c'];
 const urlOf = (id: string): string => `http://${id}:8080`;
 const described = (id: string): Partial<Options> => ({ metadata: { http: urlOf(id) } });
 
-/** What the configuration has of each voter, as `node` sees it. */
+/** Returns each voter's URL from the metadata in `node`'s configuration. */
 const urls = (node: Node | undefined): (string | undefined)[] =>
   (node?.status().configuration.voters ?? []).map(({ metadata }) => metadata?.http);
 
-it('founders are known by their metadata from the first entry on, wherever a leader is named', () => {
+it('the first configuration has the metadata of all initial members, and every report of the leader includes it', () => {
   const cluster = new VirtualCluster();
   return cluster.play(async () => {
     const { leader, followers } = await cluster.found(three, described);
@@ -28,7 +28,7 @@ it('founders are known by their metadata from the first entry on, wherever a lea
   });
 });
 
-it('without metadata nothing is said of it', () => {
+it('members without metadata send no metadata announcement, and the leader is reported without any', () => {
   const cluster = new VirtualCluster();
   return cluster.play(async () => {
     const { leader } = await cluster.found(three);
@@ -37,7 +37,7 @@ it('without metadata nothing is said of it', () => {
   });
 });
 
-it('a word that is lost on the way is made up for', () => {
+it('metadata that is lost during bootstrap is announced again later', () => {
   const cluster = new VirtualCluster();
   return cluster.play(async () => {
     cluster.fate = ({ kind }) => (kind === 'JoinRequest' ? 0 : undefined);
@@ -49,7 +49,7 @@ it('a word that is lost on the way is made up for', () => {
   });
 });
 
-it('a cluster that was made without metadata has it once its replicas are started with some', () => {
+it('a cluster created without metadata gets it once its replicas restart with metadata', () => {
   const cluster = new VirtualCluster();
   const storages = new Map<string, Storage>(three.map((id) => [id, memoryStorage()]));
   const on = (id: string): Partial<Options> => {
@@ -61,16 +61,17 @@ it('a cluster that was made without metadata has it once its replicas are starte
     await cluster.close();
     const { leader } = await cluster.found(three, (id) => ({ ...on(id), ...described(id) }));
     const before = cluster.ofKind('Heartbeat').length;
-    // While the leader notes it, a change of the membership waits for that moment and is not refused.
+    // A membership change requested while the leader is recording metadata waits for that to finish instead
+    // of being refused.
     const moved = { metadata: { http: 'http://elsewhere' } };
     await cluster.until(() => leader.status().change !== null);
     await leader.changeMembership({ update: [{ id: 'b', ...moved }] });
     await cluster.until(() => cluster.nodes.every((node) => !urls(node).includes(undefined)));
     expect(urls(leader)).toEqual([urlOf('a'), 'http://elsewhere', urlOf('c')]);
-    // Not after 10 s each: of 20 heartbeats a second.
+    // At 20 heartbeats per second, this shows that the replicas did not each wait for the 10 s retry.
     expect(cluster.ofKind('Heartbeat').length - before).toBeLessThan(60);
 
-    // What an operator changed is newer than the words of a start.
+    // An operator's change takes precedence over the startup options.
     await cluster.close();
     const again = await cluster.found(three, (id) => ({ ...on(id), ...described(id) }));
     await cluster.until(() => again.leader.status().stalenessMs !== null);

@@ -11,7 +11,7 @@ afterEach(() => nodes.close());
 const ids = ['n1', 'n2', 'n3'];
 const listAt = (suffix: string, some = ids) => some.map((id) => ({ id, address: `${id}${suffix}` }));
 
-/** A cluster whose disks outlive its processes. */
+/** Bootstraps a cluster whose storages survive restarts of its nodes. */
 async function founded() {
   const storages = new Map<string, Storage>(ids.map((id) => [id, memoryStorage()]));
   const storageOf = (id: string): Storage => storages.get(id) ?? memoryStorage();
@@ -31,8 +31,8 @@ const addressesIn = (node: Node): string[] =>
     .configuration.voters.map(({ address }) => address)
     .sort();
 
-describe('a cluster whose servers have moved', () => {
-  it('is led again once they are given the new list, which the configuration then follows', async () => {
+describe('a cluster whose servers all moved to new addresses', () => {
+  it('elects a leader once the servers have the new list, and updates the addresses in its configuration', async () => {
     const { all, open } = await founded();
     await Promise.all(all.map((node) => node.close()));
     const moved = await Promise.all(ids.map((id) => open(id, `${id}-new`, listAt('-new'))));
@@ -42,7 +42,7 @@ describe('a cluster whose servers have moved', () => {
     expect(leader.status().leader?.address).toBe(`${leader.id}-new`);
   });
 
-  it('takes in who was given no new list, and cannot know where the others are', async () => {
+  it('reconnects a member that still has the old list and does not know the new addresses', async () => {
     const { all, open } = await founded();
     await Promise.all(all.map((node) => node.close()));
     const members = [...listAt('-new', ['n1', 'n2']), { id: 'n3', address: 'n3' }];
@@ -55,7 +55,7 @@ describe('a cluster whose servers have moved', () => {
   });
 });
 
-it('a replica that has looked for its own address leaves no timer behind', async () => {
+it('a replica that has probed its own address clears the probe timer when it closes', async () => {
   const set = vi.spyOn(globalThis, 'setTimeout');
   const cleared = vi.spyOn(globalThis, 'clearTimeout');
   const lookAgain = () =>
@@ -75,13 +75,14 @@ it('a replica that has looked for its own address leaves no timer behind', async
   }
 });
 
-describe('a member that an operator moved in the configuration', () => {
-  it('stays there when it is started again with the list of its first start', async () => {
+describe('a member whose address an operator changed in the configuration', () => {
+  it('keeps that address when it restarts with its original bootstrap list', async () => {
     const { all, open } = await founded();
     await all.find(({ id }) => id === 'n2')?.close();
     const leader = await leaderOf(all.filter(({ id }) => id !== 'n2'));
     await leader.changeMembership({ update: [{ id: 'n2', address: 'n2-new' }] });
-    // It has no other address to tell than that of the list.
+    // With a wildcard listening address, the bootstrap list is the only address that the replica could
+    // advertise.
     const start = async (): Promise<Node> => {
       const transport = nodes.network.transport('n2-new');
       const back = await open('n2', 'n2-new', listAt(''), {
@@ -91,7 +92,7 @@ describe('a member that an operator moved in the configuration', () => {
       return back;
     };
     await (await start()).close();
-    // Now its own log has the new address, and the list another one.
+    // Now the replica's own log has the new address, which conflicts with the list.
     const back = await start();
     await new Promise((resolve) => setTimeout(resolve, 1_200));
     expect(addressesIn(leader)).toEqual(['n1', 'n2-new', 'n3']);
@@ -100,8 +101,8 @@ describe('a member that an operator moved in the configuration', () => {
   });
 });
 
-describe('a replica that finds nobody', () => {
-  it('says from whom it hears nothing, and where it looked', async () => {
+describe('the timeout error of a replica that reaches no peer', () => {
+  it('names the unresponsive members and their addresses', async () => {
     const { all, open } = await founded();
     await Promise.all(all.map((node) => node.close()));
     const alone = await open('n1', 'n1-new');
@@ -111,18 +112,18 @@ describe('a replica that finds nobody', () => {
     await expect(alone.read('', { timeoutMs: 100 })).rejects.toThrow('no leader is known: nothing is heard');
   });
 
-  it('says for whom a cluster waits that is not founded', async () => {
+  it('says what the bootstrap or the join is waiting for', async () => {
     const node = await nodes.open({ id: 'n1', bootstrap: { members: listAt('') } });
     await expect(node.waitForLeader({ timeoutMs: 100 })).rejects.toThrow(
-      'no cluster is founded yet: n2, n3 did not answer yet',
+      'cluster not bootstrapped yet: no response yet from n2, n3',
     );
     const joining = await nodes.open({ id: 'n4', join: { seeds: listAt('') } });
     await expect(joining.waitForLeader({ timeoutMs: 100 })).rejects.toThrow('nobody has let this replica in');
   });
 });
 
-describe('a member that was away while the majority was replaced', () => {
-  it('comes back: the new leader tells it where to answer', async () => {
+describe('a member that was down while the majority was replaced', () => {
+  it('catches up, because the new leader announces its address', async () => {
     const { all, leader: first, open } = await founded();
     const [away, ...others] = all.filter((node) => node !== first);
     if (away === undefined) throw new Error('no follower');

@@ -20,7 +20,7 @@ const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
 const open = (id: string, group: string, more = {}) =>
   nodes.open({ id, group, bootstrap: { members }, ...more });
 
-it('a replica with a misspelled group says which the others serve, and comes in with its folder once it is mended', async () => {
+it('a replica with a misspelled group reports the group of its peers, and joins with the same directory once corrected', async () => {
   const storage = fileStorage({ directory });
   const [wrong] = await Promise.all([
     open('n3', 'countres', { storage }),
@@ -35,7 +35,7 @@ it('a replica with a misspelled group says which the others serve, and comes in 
   await right.ready();
 });
 
-it('a founder with a misspelled group is blamed no more once it is mended, and founds with its folder', async () => {
+it('a bootstrap node with a misspelled group is no longer reported once corrected, and bootstraps with the same directory', async () => {
   const storage = fileStorage({ directory });
   const [wrong, second] = await Promise.all([open('n1', 'countres', { storage }), open('n2', 'counters')]);
   const isBlamed = () => /n1 serves group countres/.test(second.status().notReady ?? '');
@@ -47,7 +47,7 @@ it('a founder with a misspelled group is blamed no more once it is mended, and f
   await right.ready();
 });
 
-it('a storage keeps the log of one group while a node serves another from it', async () => {
+it('a storage keeps the log of one group while a node uses it for another group', async () => {
   const alone = { storage: fileStorage({ directory }), bootstrap: { members: members.slice(0, 1) } };
   const totals = [];
   for (const group of ['counters', 'others', 'counters']) {
@@ -62,7 +62,7 @@ it('a storage keeps the log of one group while a node serves another from it', a
 it.each([
   ['folders', (id: string) => fileStorage({ directory: join(directory, id) })],
   ['memory', () => memoryStorage()],
-])('a cluster that is started once with a misspelled group loses nothing: %s', async (_where, storageOf) => {
+])('a cluster that is started once with a misspelled group loses no data: %s', async (_where, storageOf) => {
   const all = members.map(({ id }) => ({ id, storage: storageOf(id) }));
   const start = (group: string, some = all) =>
     Promise.all(some.map(({ id, storage }) => open(id, group, { storage, forwardProposals: true })));
@@ -82,7 +82,7 @@ it.each([
   });
   await nodes.close();
 
-  // Without the founder, which is the last to give up what it has.
+  // Restart without the bootstrap node, which would be the last to wipe its data.
   const others = await start('counters', all.slice(1));
   expect(await Promise.all(others.map((node) => node.read('total')))).toEqual([7, 7]);
 });

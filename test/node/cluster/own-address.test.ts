@@ -13,12 +13,12 @@ const configuredAt = (address: string | null): RaftState => {
   return { self, configurations: [{ index: 1, configuration: { ...emptyConfiguration, voters } }] } as never;
 };
 
-describe('where others are told that a replica is', () => {
+describe('the address that a replica advertises', () => {
   const everywhere = { address: '0.0.0.0:7001', listensEverywhere: true };
   const there = { address: '10.0.0.1:7001' };
   const listed = [{ id: 'n1', address: 'n1.example:7001' }];
   it.each([
-    // transport  option             list      configuration  what is told
+    // transport  option             list      configuration  advertised
     [there, null, null, null, '10.0.0.1:7001'],
     [there, null, listed, 'old:7001', '10.0.0.1:7001'],
     [there, 'n1:7001', listed, 'old:7001', 'n1:7001'],
@@ -27,13 +27,13 @@ describe('where others are told that a replica is', () => {
     [everywhere, '0.0.0.0:7001', listed, 'old:7001', 'n1.example:7001'],
     [everywhere, null, null, 'old:7001', 'old:7001'],
     [everywhere, '0.0.0.0:7001', null, null, null],
-  ])('with %j, the option %j, the list %j and the configuration %j is %j', (...row) => {
+  ])('with the transport %j, the option %j, the list %j and the configuration %j is %j', (...row) => {
     const [transport, address, bootstrap, configured, told] = row;
     const own = new OwnAddress({ id: 'n1', address, bootstrap, join: null, transport });
     expect(own.in(configuredAt(configured))).toBe(told);
   });
 
-  it('is where the configuration before had it, for one that was removed', () => {
+  it('is the one in the previous configuration if the replica was removed', () => {
     const own = new OwnAddress({
       id: 'n1',
       address: null,
@@ -47,26 +47,30 @@ describe('where others are told that a replica is', () => {
   });
 
   it.each([
-    // found in the configuration's place, and in that of this start; what is right, and what is told then
+    // Columns: probe of the configured address, probe of the startup address, verdict, advertised address.
     ['others', 'others', 'configured', 'updated:7001'],
     ['others', 'nobody', 'configured', 'updated:7001'],
     ['this-machine', 'this-machine', 'configured', 'updated:7001'],
     ['this-machine', 'others', 'given', 'first:7001'],
     ['nobody', 'others', 'given', 'first:7001'],
     ['nobody', 'nobody', 'unknown', 'first:7001'],
-  ] as const)('is where %s find it, not where %s do: %s', async (there, here, right, told) => {
-    const foundBy = async (address: string): Promise<FoundBy> => (address === 'updated:7001' ? there : here);
-    const bootstrap = [{ id: 'n1', address: 'first:7001' }];
-    const transport = { ...everywhere, foundBy };
-    const own = new OwnAddress({ id: 'n1', address: null, bootstrap, join: null, transport });
-    const state = configuredAt('updated:7001');
-    expect(own.disputed(state)).toBe('updated:7001');
-    expect(await own.settle(state)).toBe(right);
-    expect(own.in(state)).toBe(told);
-    expect(own.disputed(configuredAt('first:7001'))).toBeNull();
-  });
+  ] as const)(
+    'when %s can reach the configured address and %s the startup address, is chosen as: %s',
+    async (there, here, right, told) => {
+      const foundBy = async (address: string): Promise<FoundBy> =>
+        address === 'updated:7001' ? there : here;
+      const bootstrap = [{ id: 'n1', address: 'first:7001' }];
+      const transport = { ...everywhere, foundBy };
+      const own = new OwnAddress({ id: 'n1', address: null, bootstrap, join: null, transport });
+      const state = configuredAt('updated:7001');
+      expect(own.disputed(state)).toBe('updated:7001');
+      expect(await own.settle(state)).toBe(right);
+      expect(own.in(state)).toBe(told);
+      expect(own.disputed(configuredAt('first:7001'))).toBeNull();
+    },
+  );
 
-  it('is known of TCP: every interface is no place, unless another is advertised', () => {
+  it('cannot be a TCP wildcard address: listensEverywhere is true for one unless `advertise` is set', () => {
     const isEverywhere = (listen: string, advertise?: string): boolean | undefined =>
       tcpTransport({ listen, ...(advertise === undefined ? {} : { advertise }) }).listensEverywhere;
     expect(isEverywhere('0.0.0.0:7001')).toBe(true);
@@ -86,7 +90,7 @@ describe('a replica that listens on every interface', () => {
   const everywhere = (id: string): Transport =>
     Object.defineProperty(nodes.network.transport(id), 'listensEverywhere', { value: true });
 
-  it('is asked for its address by name when it is to join and no list has it', async () => {
+  it('is refused for a missing `address` option if it joins and no list has its address', async () => {
     await nodes.found(['n1']);
     const join = { seeds: [{ id: 'n1', address: 'n1' }] };
     const refused = nodes.open({ id: 'n2', join, transport: everywhere('n2') });
@@ -94,7 +98,7 @@ describe('a replica that listens on every interface', () => {
     await expect(refused).rejects.toThrow(/address: the transport listens at n2, on every interface/);
   });
 
-  it('joins at the address that a list has for it', async () => {
+  it('joins at the address that the seed list gives for its id', async () => {
     const { leader } = await nodes.found(['n1']);
     const join = { seeds: ['n1', 'n2'].map((id) => ({ id, address: id })) };
     await nodes.open({ id: 'n2', join, transport: everywhere('n2') });

@@ -16,8 +16,8 @@ const said = (message: Message): Envelope => ({
 const asksToBeLetIn = (lastLogIndex: number): Envelope =>
   said({ kind: 'JoinRequest', address: 'n2', metadata: {}, lastLogIndex });
 
-describe('a replica that holds nothing', () => {
-  it('is unknown only once a peer has had time to call again', () => {
+describe('detecting whether an existing cluster lists an empty replica', () => {
+  it('concludes that none does only after peers have had time to reconnect, and remembers a member that connects', () => {
     const clock = new ManualClock();
     const callers: TransportIdentity[] = [];
     const transport = { callsAgainWithinMs: 2_500, callers: () => callers };
@@ -30,13 +30,13 @@ describe('a replica that holds nothing', () => {
     expect(recognition.isUnknown()).toBe(true);
     callers.push({ ...from, clusterId: 'c' });
     expect(recognition.isUnknown()).toBe(false);
-    // Whoever called may be restarting.
+    // A peer that has disconnected may only be restarting.
     callers.length = 0;
     expect(recognition.isUnknown()).toBe(false);
     expect(recognition.knownBy).toEqual([{ id: 'n2', clusterId: 'c' }]);
   });
 
-  it('goes by what is said where a transport cannot tell who calls', () => {
+  it('relies on messages if the transport does not report incoming connections', () => {
     const clock = new ManualClock();
     const recognition = new Recognition({}, clock, defaultRaftOptions);
     expect(recognition.isUnknown()).toBe(false);
@@ -46,7 +46,7 @@ describe('a replica that holds nothing', () => {
     expect(recognition.isUnknown()).toBe(false);
   });
 
-  it('is not known to a cluster by somebody who holds nothing of it', () => {
+  it('does not count a peer that has a cluster id but an empty log', () => {
     const clock = new ManualClock();
     const transport = { callers: () => [{ ...from, clusterId: 'c' }] };
     const recognition = new Recognition(transport, clock, defaultRaftOptions);
@@ -57,7 +57,7 @@ describe('a replica that holds nothing', () => {
     expect(recognition.isUnknown()).toBe(false);
   });
 
-  it('is not known by who only called, once that one is another server without a cluster', () => {
+  it('drops a peer that only connected, once a new incarnation without a cluster has its id', () => {
     const callers: TransportIdentity[] = [{ ...from, clusterId: 'c' }];
     const recognition = new Recognition({ callers: () => callers }, new ManualClock(), defaultRaftOptions);
     const emptied = {
@@ -71,7 +71,7 @@ describe('a replica that holds nothing', () => {
     expect(recognition.isUnknown()).toBe(false);
     recognition.hear(another);
     expect(recognition.isUnknown()).toBe(true);
-    // What a member said it knows, and others of its cluster may know it as well.
+    // A member that sent a message stays on record, because others in its cluster may list this replica too.
     recognition.hear(asksToBeLetIn(7));
     recognition.hear(another);
     expect(recognition.isUnknown()).toBe(false);

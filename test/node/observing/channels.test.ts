@@ -30,15 +30,15 @@ function listen(name: string, heard: (message: never) => void): void {
   ends.push(() => one.unsubscribe(listener));
 }
 
-/** Every stage of a tracing channel, in order. */
+/** Subscribes to every stage of a tracing channel. */
 function listenToAll<Message>(name: string, heard: (stage: string, message: Message) => void): void {
   for (const stage of ['start', 'end', 'asyncStart', 'asyncEnd', 'error']) {
     listen(`tracing:${name}:${stage}`, (message) => heard(stage, message));
   }
 }
 
-describe('what a node tells on its channels', () => {
-  it('follows a proposal from the call to its result, as one object', async () => {
+describe('diagnostics channels', () => {
+  it('publish the same object at every stage of a proposal, from the call to its result', async () => {
     const node = await nodes.open({ ...alone, group: 'orders' });
     await node.waitForLeader();
     await node.propose(1);
@@ -77,7 +77,7 @@ describe('what a node tells on its channels', () => {
     });
   });
 
-  it('says why a proposal failed, and of a refused one that it never had a place', async () => {
+  it('publish the error of a refused proposal, which has no log position', async () => {
     const node = await nodes.open({ ...alone, pendingRequestsMax: 1 });
     await node.waitForLeader();
     const told: [string, unknown, unknown][] = [];
@@ -89,7 +89,7 @@ describe('what a node tells on its channels', () => {
     expect(told).toEqual([['error', null, 'Overloaded']]);
   });
 
-  it('tells of entries of each term apart, on every replica, and each entry once', async () => {
+  it('publish committed ranges on every replica, split by term, with each entry exactly once', async () => {
     const ranges = new Map<string, RangeMessage[]>();
     listen('kontiki:commit', (message: RangeMessage) => {
       ranges.set(message.id, [...(ranges.get(message.id) ?? []), message]);
@@ -106,7 +106,7 @@ describe('what a node tells on its channels', () => {
     const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
     await next.propose(1);
     const { commitIndex, term } = next.status();
-    // The status is that of the moment, and the channel hears of it at the end of the turn.
+    // The status is current at once, but the channel publishes only at the end of the event-loop turn.
     await eventually(() => truth(followers.every(({ id }) => ranges.get(id)?.at(-1)?.to === commitIndex)));
     for (const { id } of all.filter((node) => node !== leader)) {
       const told = ranges.get(id) ?? [];
@@ -122,7 +122,7 @@ describe('what a node tells on its channels', () => {
     }
   });
 
-  it('lets a subscriber run apply within something of its own, and wraps those before it', async () => {
+  it('let a subscriber wrap apply, including the wrappers of earlier subscribers', async () => {
     const applied: string[] = [];
     const machine = new (class extends Total {
       override apply(amount: number): number {
@@ -145,7 +145,7 @@ describe('what a node tells on its channels', () => {
     expect(applied).toEqual(['outer', 'inner', 'apply']);
   });
 
-  it('tells of an apply that returns a promise when that has settled', async () => {
+  it('publish the async end of an apply only when its promise has settled', async () => {
     const stages: string[] = [];
     listenToAll<ApplyMessage>('kontiki:apply', (stage, message) =>
       stages.push(`${stage} ${'result' in message ? message.result : '-'}`),
@@ -178,7 +178,7 @@ describe('what a node tells on its channels', () => {
       () => Promise.reject(new Error('no such account')),
       ['start', 'end', 'error no such account', 'asyncStart no such account', 'asyncEnd no such account'],
     ],
-  ])('tells of an apply that %s, which stops the node as ever', async (_how, apply, expected) => {
+  ])('publish the error of an apply that %s, which still stops the node', async (_how, apply, expected) => {
     const stages: string[] = [];
     listenToAll<ApplyMessage>('kontiki:apply', (stage, { error }) =>
       stages.push(error === undefined ? stage : `${stage} ${(error as Error).message}`),
@@ -190,7 +190,7 @@ describe('what a node tells on its channels', () => {
     expect(stages).toEqual(expected);
   });
 
-  it('tells of each write, and of one that failed', async () => {
+  it('publish every storage write, including one that fails', async () => {
     const storage = new HeldStorage();
     const node = await nodes.open({ ...alone, storage });
     await node.waitForLeader();
@@ -219,7 +219,7 @@ describe('what a node tells on its channels', () => {
     await lost;
   });
 
-  it('tells of the events of all nodes, also of those that nobody listens to', async () => {
+  it('publish node events even if the node has no listener for them', async () => {
     const events: EventMessage[] = [];
     listen('kontiki:event', (message: EventMessage) => events.push(message));
     const node = await nodes.open({ ...alone, storage: memoryStorage() });
@@ -236,13 +236,13 @@ describe('what a node tells on its channels', () => {
     expect(led?.event).toMatchObject({ leader: 'n1' });
   });
 
-  it('makes nothing while nobody listens', async () => {
+  it('do not trace a proposal that started while there were no subscribers', async () => {
     const node = await nodes.open({ ...alone });
     await node.waitForLeader();
     const propose = tracingChannel('kontiki:propose');
     expect(propose.hasSubscribers).toBe(false);
     expect(await node.propose(1)).toBe(1);
-    // Whoever comes later hears nothing of what began before.
+    // A late subscriber receives nothing about a proposal that has already started.
     const heard: unknown[] = [];
     const result = node.propose(1);
     listen('kontiki:append', (message) => heard.push(message));

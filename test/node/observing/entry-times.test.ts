@@ -24,8 +24,8 @@ function setUp() {
 
 const always = (term: number) => (): number => term;
 
-describe('entries that wait', () => {
-  it('are measured as a batch, when the last of them is there', () => {
+describe('entries timed by EntryTimes', () => {
+  it('are measured as a batch, when its last entry is reached', () => {
     const { times, told } = setUp();
     times.begin(batch(1, 4, 1, 1000));
     times.reach(3, 2000, always(1));
@@ -36,14 +36,14 @@ describe('entries that wait', () => {
     expect(told()).toEqual([4, 8]);
   });
 
-  it('count as many as were said to count', () => {
+  it('are weighted by the count of their batch', () => {
     const { times, told } = setUp();
     times.begin({ ...batch(1, 4, 1, 0), count: 3 });
     times.reach(4, 1000, always(1));
     expect(told()).toEqual([3, 3]);
   });
 
-  it('are forgotten when another entry took their place, or the log does not know', () => {
+  it('are dropped if they were overwritten or the log has no term for them', () => {
     const { times, told } = setUp();
     times.begin(batch(1, 2, 1, 0));
     times.begin(batch(3, 4, 1, 0));
@@ -52,26 +52,26 @@ describe('entries that wait', () => {
     expect([...told(), times.waiting]).toEqual([0, 0, 0]);
   });
 
-  it('are measured whatever the term where nothing can be overwritten', () => {
+  it('are measured without a term check if no term lookup is given', () => {
     const { times, told } = setUp();
     times.begin(batch(1, 2, 1, 0));
     times.reach(2, 500, null);
     expect(told()).toEqual([2, 1]);
   });
 
-  it('give way to what is appended in their place, and leave what lies before it', () => {
+  it('are dropped when a new batch overlaps them, while earlier batches are kept', () => {
     const { times, told } = setUp();
     times.begin(batch(1, 2, 1, 0));
     times.begin(batch(3, 5, 1, 0));
     times.begin(batch(6, 9, 1, 0));
-    // A later term of ours: 5 and all after it are overwritten.
+    // This replica leads a later term and overwrites entry 5 and everything after it.
     times.begin(batch(5, 5, 3, 1000));
     expect(times.waiting).toBe(2);
     times.reach(5, 2000, (index) => (index < 5 ? 1 : 3));
     expect(told()).toEqual([3, 2 * 2 + 1]);
   });
 
-  it('are as many as one likes, in bounded memory, with count and sum kept', () => {
+  it('use bounded memory in any number, and keep an exact count and sum', () => {
     const { times, histogram } = setUp();
     const many = 100_000;
     let sum = 0;
@@ -80,7 +80,7 @@ describe('entries that wait', () => {
       sum += (many - index) / 1000;
       expect(times.waiting).toBeLessThanOrEqual(256);
     }
-    // Nothing is told of before it is there, in whatever company it waits.
+    // No entry is measured before it is reached, even in a merged slot.
     for (let index = 1; index <= 2_000; index += 1) {
       times.reach(index, many, always(1));
       expect(histogram.value().count).toBeLessThanOrEqual(index);
@@ -91,7 +91,7 @@ describe('entries that wait', () => {
     expect(histogram.value().sum).toBeCloseTo(sum, 3);
   });
 
-  it('forget the oldest when all slots are of different terms', () => {
+  it('lose the oldest batch when every slot has a different term', () => {
     const { times, told } = setUp();
     for (let index = 1; index <= 257; index += 1) times.begin(batch(index, index, index, 0));
     expect(times.waiting).toBe(256);
@@ -99,11 +99,11 @@ describe('entries that wait', () => {
     expect(told()).toEqual([256, 256]);
   });
 
-  it('are measured as by a list that forgets nothing', () => {
+  it('are measured the same as by an unbounded reference list', () => {
     const steps = fc.array(
       fc.record({
         size: fc.integer({ min: 1, max: 5 }),
-        /** How far behind the end the next begins: an overwritten tail. */
+        /** The number of entries at the end of the log that the next batch overwrites. */
         cut: fc.oneof({ weight: 4, arbitrary: fc.constant(0) }, fc.integer({ min: 0, max: 8 })),
         reach: fc.integer({ min: 0, max: 12 }),
       }),
@@ -131,7 +131,7 @@ describe('entries that wait', () => {
             expected.sum += ((now - one.since) / 1000) * one.count;
           }
           waiting = waiting.filter(({ to }) => to > reached);
-          // What is left was not overwritten, so the log has their terms.
+          // The remaining batches were not overwritten, so no term check is needed.
           times.reach(reached, now, null);
         }
         expect(times.waiting).toBe(waiting.length);

@@ -35,7 +35,7 @@ function setUp() {
     state.commitIndex = moved.commit ?? state.commitIndex;
     instruments.look(state);
   };
-  /** Count and sum, in milliseconds. */
+  /** Returns a latency histogram's count, and its sum in milliseconds. */
   const told = (latency: Latency): [number, number] => {
     const { count, sum } = instruments.latencies[latency].value();
     return [count, Math.round(sum * 1000)];
@@ -44,8 +44,8 @@ function setUp() {
   return { clock, instruments, log, state, propose, to, told };
 }
 
-describe('entries on their way', () => {
-  it('are durable here and committed each in its own time, whichever comes first', () => {
+describe('entry latencies', () => {
+  it('are measured separately for local durability and for commit, in either order', () => {
     const { clock, propose, to, told } = setUp();
     propose(2, 1);
     clock.advance(10);
@@ -71,21 +71,21 @@ describe('entries on their way', () => {
     ]);
   });
 
-  it('that were overwritten are never told of, nor is what took their place', () => {
+  it('are not measured for overwritten entries or for their replacements', () => {
     const { clock, log, propose, to, told } = setUp();
     propose(3, 1);
     truncate(log, 2);
     for (const index of [2, 3]) append(log, { kind: 'noop', index, term: 2 });
     clock.advance(10);
     to({ durable: 3, commit: 3 });
-    // They went as one batch, and its last entry is another.
+    // The entries formed one batch, and its last entry was overwritten.
     expect([told('append'), told('commit')]).toEqual([
       [0, 0],
       [0, 0],
     ]);
   });
 
-  it('wait for being applied from when they are known to be committed, proposed here or not', () => {
+  it('for apply start when an entry is known to be committed, even if it was proposed elsewhere', () => {
     const { clock, instruments, log, to, told } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
     to({ commit: 2 });
@@ -99,7 +99,7 @@ describe('entries on their way', () => {
     expect(told('apply')).toEqual([3, 7 + 7 + 1]);
   });
 
-  it('that a snapshot took the place of were not applied', () => {
+  it('for apply exclude entries that a snapshot replaced', () => {
     const { clock, instruments, log, to, told } = setUp();
     for (const index of [1, 2]) append(log, { kind: 'noop', index, term: 1 });
     to({ commit: 2 });
@@ -112,7 +112,7 @@ describe('entries on their way', () => {
     expect(told('apply')).toEqual([1, 5]);
   });
 
-  it('that are compacted once applied were applied', () => {
+  it('for apply include entries that are compacted after being applied', () => {
     const { clock, instruments, log, to, told } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
     to({ commit: 3 });
@@ -123,7 +123,7 @@ describe('entries on their way', () => {
     expect(told('apply')).toEqual([3, 6]);
   });
 
-  it('are told on with the next core, whose commit index is where it begins', () => {
+  it('continue with a new core, counting from the commit index that it starts with', () => {
     const { clock, instruments, propose, state, to, told } = setUp();
     propose(2, 1);
     to({ durable: 2 });
@@ -138,8 +138,8 @@ describe('entries on their way', () => {
   });
 });
 
-describe('messages that were dropped', () => {
-  it('are those of every core there was', () => {
+describe('counts of dropped messages', () => {
+  it('are summed over the current core and all earlier ones', () => {
     const { instruments, state } = setUp();
     state.drops['stale-term'] = 3;
     state.drops.malformed = 1;

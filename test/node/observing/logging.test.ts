@@ -13,14 +13,14 @@ interface Line {
   readonly msg: string;
 }
 
-/** A logger, and what it was given. */
+/** Creates a logger that collects its lines. */
 function listening() {
   const lines: Line[] = [];
   return { lines, logger: pino({ level: 'info' }, { write: (line) => lines.push(JSON.parse(line)) }) };
 }
 
-describe('what is logged', () => {
-  it('of who waits to be let in: each answer once', async () => {
+describe('logging', () => {
+  it('logs a repeated answer to a join request only once', async () => {
     const { lines, logger } = listening();
     const { leader } = await nodes.found(['n1']);
     const seeds = [{ id: 'n1', address: 'n1' }];
@@ -28,19 +28,19 @@ describe('what is logged', () => {
     const answers: string[] = [];
     stranger.on('joining', ({ answer }) => answers.push(answer));
     await eventually(() => truth(answers.length >= 3));
-    expect(lines.filter(({ msg }) => /let in/.test(msg)).map(({ msg }) => msg)).toEqual([
-      'asked n1 to be let in: waiting-for-operator',
+    expect(lines.filter(({ msg }) => /join request/.test(msg)).map(({ msg }) => msg)).toEqual([
+      'join request answered by n1: waiting-for-operator',
     ]);
     expect(leader.status().newcomers).toHaveLength(1);
   });
 
-  it('of a planned removal: that it is done, and no failure', async () => {
+  it('logs a planned removal as information, not as a failure', async () => {
     const { lines, logger } = listening();
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ logger }));
     const [leaver] = followers;
     if (leaver === undefined) throw new Error('no follower');
     const stopped = next(leaver, 'stopped');
-    // A leader changes nothing before it has committed something.
+    // A leader changes the membership only after it has committed an entry.
     await leader.propose(1);
     await leader.changeMembership({ remove: [leaver.id] });
     await stopped;

@@ -11,7 +11,7 @@ afterEach(async () => {
   node = null;
 });
 
-/** Everything that waits for promises, and the drains that follow, until nothing moves any more. */
+/** Runs pending promise callbacks and the drains that follow them until the node is idle. */
 async function settle(clock: ManualClock): Promise<void> {
   for (let round = 0; round < 30; round += 1) {
     for (let i = 0; i < 20; i += 1) await Promise.resolve();
@@ -19,7 +19,7 @@ async function settle(clock: ManualClock): Promise<void> {
   }
 }
 
-/** One replica that leads itself, whose time and disk the test moves by hand. */
+/** Opens a single-node cluster whose clock and disk the test controls. */
 async function alone(apply: (command: string, clock: ManualClock) => string | Promise<string> = (c) => c) {
   const clock = new ManualClock();
   const storage = new HeldStorage();
@@ -40,7 +40,7 @@ async function alone(apply: (command: string, clock: ManualClock) => string | Pr
   return { clock, storage, node: opened, settled: () => settle(clock) };
 }
 
-/** Count and sum of what was observed in between; the sum in milliseconds. */
+/** Returns the count of a histogram's observations between two readings, and their sum in milliseconds. */
 function between(before: Metrics, after: Metrics, name: keyof Metrics): [count: number, sumMs: number] {
   const [one, other] = [before[name], after[name]] as [HistogramValue, HistogramValue];
   return [other.count - one.count, Math.round((other.sum - one.sum) * 1e6) / 1e3];
@@ -49,8 +49,8 @@ function between(before: Metrics, after: Metrics, name: keyof Metrics): [count: 
 const reasons = (samples: Metrics['raft_proposals_failed_total']): Record<string, number> =>
   Object.fromEntries(samples.map(({ labels, value }) => [labels.reason, value]));
 
-describe('the latencies of a proposal', () => {
-  it('tell the time on the disk, and count every command of a batch', async () => {
+describe('proposal latency metrics', () => {
+  it('include the time spent writing to disk, and count every command of a batch', async () => {
     const { clock, storage, node, settled } = await alone();
     const before = node.metrics();
     storage.holding = true;
@@ -69,11 +69,11 @@ describe('the latencies of a proposal', () => {
     expect(between(before, after, 'raft_commit_latency_seconds')).toEqual([3, 90]);
     expect(between(before, after, 'raft_apply_latency_seconds')).toEqual([3, 0]);
     expect(between(before, after, 'raft_proposal_latency_seconds')).toEqual([3, 90]);
-    // The memory storage has no disk, and says so.
+    // The memory storage has no disk, so it reports a sync time of zero.
     expect(between(before, after, 'storage_sync_latency_seconds')).toEqual([1, 0]);
   });
 
-  it('tell the time within apply, and until an entry was applied', async () => {
+  it('measure the time inside apply, and the time from commit until an entry is applied', async () => {
     const { node, settled } = await alone((command, clock) => {
       clock.advance(7);
       return command;
@@ -84,12 +84,12 @@ describe('the latencies of a proposal', () => {
     await results;
     const after = node.metrics();
     expect(between(before, after, 'raft_state_machine_apply_seconds')).toEqual([2, 14]);
-    // Committed together, so measured together, when the second was done.
+    // Both entries were committed together, so they are measured together when the second is applied.
     expect(between(before, after, 'raft_apply_latency_seconds')).toEqual([2, 28]);
     expect(between(before, after, 'raft_commit_latency_seconds')).toEqual([2, 0]);
   });
 
-  it('tell of an apply that takes its time, and meanwhile of a backlog', async () => {
+  it('measure an asynchronous apply, and show a backlog while it runs', async () => {
     const waiting: (() => void)[] = [];
     const { clock, node, settled } = await alone(
       (command) => new Promise((resolve) => waiting.push(() => resolve(command))),
@@ -112,7 +112,7 @@ describe('the latencies of a proposal', () => {
     expect(between(before, after, 'raft_apply_latency_seconds')).toEqual([2, 84]);
   });
 
-  it('are not told of what failed', async () => {
+  it('exclude a proposal that failed', async () => {
     const { clock, storage, node, settled } = await alone();
     const before = node.metrics();
     storage.holding = true;
@@ -121,15 +121,15 @@ describe('the latencies of a proposal', () => {
     clock.advance(60);
     expect(await proposal).toBe('KONTIKI_OUTCOME_UNKNOWN');
     expect(between(before, node.metrics(), 'raft_proposal_latency_seconds')).toEqual([0, 0]);
-    // It is committed all the same, and that is measured.
+    // The entry is still committed, and its commit latency is measured.
     storage.releaseAll();
     await settled();
     expect(between(before, node.metrics(), 'raft_commit_latency_seconds')).toEqual([1, 60]);
   });
 });
 
-describe('reads', () => {
-  it('are measured and counted apart', async () => {
+describe('read metrics', () => {
+  it('are measured and counted separately from proposals', async () => {
     const { clock, storage, node, settled } = await alone();
     const before = node.metrics();
     storage.holding = true;
@@ -149,8 +149,8 @@ describe('reads', () => {
   });
 });
 
-describe('requests', () => {
-  it('that their session refused have failed, and what only tells the time is none', async () => {
+describe('request counters', () => {
+  it('count a session refusal as a failure, and ignore timestamp-only entries', async () => {
     const { clock, node, settled } = await alone();
     const opening = node.session();
     await settled();
@@ -167,7 +167,7 @@ describe('requests', () => {
       clock.advance(1000);
       await settled();
     }
-    // A stamp every 5 s.
+    // The leader appends a timestamp entry every 5 s.
     expect(node.status().lastIndex - lastIndex).toBe(6);
     const after = node.metrics();
     expect(after).toMatchObject({
@@ -178,7 +178,7 @@ describe('requests', () => {
     expect(between(before, after, 'raft_proposal_latency_seconds')).toEqual([0, 0]);
   });
 
-  it('are each pending, or have succeeded, or failed for a reason', async () => {
+  it('count every request as pending, succeeded, or failed with a reason', async () => {
     const { clock, storage, node, settled } = await alone();
     const ends: Promise<unknown>[] = [];
     const propose = (command: string, options = {}): void => {
@@ -230,7 +230,7 @@ describe('requests', () => {
 });
 
 describe('a reopened storage', () => {
-  it('does not make counters go back, nor what is said of it vanish', async () => {
+  it('does not reset the counters, and metrics stay available while it reopens', async () => {
     const { clock, storage, node, settled } = await alone();
     for (let i = 0; i < 5; i += 1) {
       const result = node.propose(`${i}`);

@@ -11,13 +11,13 @@ beforeEach(() => {
 });
 afterEach(() => nodes.close());
 
-/** A machine that is busy with other tests must not cost the leader its office. */
+/** Long election timeouts, so that load from other tests does not cause a leader change. */
 const steady = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 };
 
 const of = (samples: readonly MetricSample[], peer: string): number | undefined =>
   samples.find(({ labels }) => labels.peer === peer)?.value;
 
-/** The link between the two is cut, or healed, both ways. */
+/** Partitions or heals the link between two nodes in both directions. */
 function between(one: Node, other: Node, act: 'cut' | 'heal'): void {
   nodes.network[act]({ from: one.id, to: other.id });
   nodes.network[act]({ from: other.id, to: one.id });
@@ -28,7 +28,7 @@ async function proposeOnes(node: Node, count: number): Promise<void> {
 }
 
 describe('the metrics of a cluster', () => {
-  it('are all of the catalogue on every replica, each of its shape', async () => {
+  it('include every metric in the catalogue on every replica, each with its declared shape', async () => {
     const { nodes: all } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     for (const node of all) {
       const metrics = node.metrics();
@@ -46,7 +46,7 @@ describe('the metrics of a cluster', () => {
     }
   });
 
-  it('tell of the peers on the leader alone, and when a quorum last confirmed it', async () => {
+  it('report peer progress and the age of the last quorum confirmation only on the leader', async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     await proposeOnes(leader, 3);
     await eventually(() => truth(leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0)));
@@ -63,7 +63,7 @@ describe('the metrics of a cluster', () => {
     }
     expect(metrics.raft_peer_mode.map(({ labels }) => labels.mode)).toEqual(['replicate', 'replicate']);
     expect(metrics.raft_peer_snapshot_size_bytes).toEqual([]);
-    // Once it was older, it would lead no more.
+    // If the confirmation were older, the leader would have stepped down.
     expect(metrics.raft_quorum_confirmed_age_seconds).toBeLessThan(1.5);
     for (const follower of followers) {
       const told = follower.metrics();
@@ -72,7 +72,7 @@ describe('the metrics of a cluster', () => {
     }
   });
 
-  it('show which follower lags, by how much, and that it is back', async () => {
+  it('show which follower lags, by how much, and when it has caught up', async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     const [away, near] = followers;
     if (away === undefined || near === undefined) throw new Error('no followers');
@@ -97,7 +97,7 @@ describe('the metrics of a cluster', () => {
     await eventually(() => truth(away.metrics().raft_apply_latency_seconds.count >= 40));
   });
 
-  it('count as lag what is not durable there, committed or not', async () => {
+  it('count entries that are not yet durable on a follower as lag', async () => {
     const storages = new Map(['n1', 'n2', 'n3'].map((id) => [id, new HeldStorage()]));
     const options = (id: string) => ({ raft: steady, storage: storages.get(id) ?? new HeldStorage() });
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], options);
@@ -114,7 +114,7 @@ describe('the metrics of a cluster', () => {
     expect(meanwhile.raft_peer_inflight_bytes.map(({ value }) => value)).toEqual([17, 17]);
     expect(meanwhile).toMatchObject({
       raft_commit_index: before.raft_commit_index,
-      // What it takes in memory, as its bound counts it.
+      // The entry's size in memory, as the limit on uncommitted bytes counts it.
       raft_uncommitted_bytes: 17 + 448,
     });
     const grown = (
@@ -128,7 +128,7 @@ describe('the metrics of a cluster', () => {
     expect(grown('raft_commit_latency_seconds', leader.metrics())).toBe(1);
   });
 
-  it('show no peers any more once the leader has stopped by itself', async () => {
+  it('show no peers once the leader has stopped on an error', async () => {
     const stateMachine = {
       apply: (amount: number): number => {
         if (amount === 13) throw new Error('no such account');
@@ -149,7 +149,7 @@ describe('the metrics of a cluster', () => {
     });
   });
 
-  it('count refused proposals of a follower by their reason, and nothing else of them', async () => {
+  it('count the refused proposals of a follower by reason, without measuring their latency', async () => {
     const { followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     const [follower] = followers;
     if (follower === undefined) throw new Error('no follower');
@@ -162,12 +162,12 @@ describe('the metrics of a cluster', () => {
     });
   });
 
-  it('show a snapshot on its way, on both sides', async () => {
+  it('show the progress of a snapshot transfer on both the leader and the follower', async () => {
     const storages = new Map(['n1', 'n2', 'n3'].map((id) => [id, memoryStorage()]));
     const options = (id: string) => ({
       snapshots: snapshotPolicy({ entries: 10, keepEntries: 2 }),
       storage: storages.get(id) ?? memoryStorage(),
-      // Three digits behind the table of sessions: three chunks, of which one goes every 100 ms.
+      // The snapshot is the session table plus three digits: three chunks, sent one every 100 ms.
       raft: {
         ...steady,
         snapshotChunkBytes: 16,
@@ -211,7 +211,7 @@ describe('the metrics of a cluster', () => {
       raft_snapshot_receiving_size_bytes: null,
     });
     expect(leader.metrics().raft_peer_snapshot_size_bytes).toEqual([]);
-    // What came in the snapshot was not applied here, and is not said to have been.
+    // Entries that arrived in the snapshot were not applied on this replica, and are not counted as applied.
     const { raft_apply_latency_seconds: applied, raft_snapshot_index, raft_applied_index } = back.metrics();
     expect(applied.count).toBeLessThanOrEqual(raft_applied_index - raft_snapshot_index + held);
   });

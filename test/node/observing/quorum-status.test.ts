@@ -7,19 +7,19 @@ import { Single } from '../../raft/single.ts';
 const heartbeat = (round: number) =>
   ({ kind: 'Heartbeat', term: 2, round, leaderCommit: 0, freshness: null }) as const;
 
-/** Nothing but time passes. */
+/** Advances the time without delivering any message. */
 function wait(n1: Single, ms: number): void {
   n1.now += ms;
   n1.core.staleness(n1.now);
 }
 
-describe('the quorum, as one replica sees it', () => {
-  it('is there for who follows, on the word of the leader alone', () => {
+describe('the quorum status of a replica', () => {
+  it('is reachable on a follower that has contact with its leader', () => {
     const n1 = new Single().hear('n2', heartbeat(1));
     expect(quorumOf(n1.state)).toEqual({ reachable: true, missing: [] });
   });
 
-  it('is missing for who seeks a leader: nobody answered yet, then somebody does', () => {
+  it('is unreachable on a campaigning replica until another voter responds', () => {
     const n1 = new Single().at(500);
     n1.at(n1.core.deadline ?? 0);
     expect(quorumOf(n1.state)).toEqual({
@@ -33,7 +33,7 @@ describe('the quorum, as one replica sees it', () => {
     expect(quorumOf(n1.state)).toEqual({ reachable: true, missing: [{ id: 'n2', sinceMs: null }] });
   });
 
-  it('is missing for a leader once too few were heard lately, and it says since when', () => {
+  it('becomes unreachable on a leader without recent contact, with the time since each voter was last seen', () => {
     const n1 = new Single({ options: { checkQuorum: false, clockGapMs: 1_000_000 } }).lead();
     n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: true });
     expect(quorumOf(n1.state)).toEqual({ reachable: true, missing: [] });
@@ -49,7 +49,7 @@ describe('the quorum, as one replica sees it', () => {
     });
   });
 
-  it('is missing for a learner that hears its leader no more, though it never seeks another', () => {
+  it('becomes unreachable on a learner that loses contact with its leader, although it never campaigns', () => {
     const configuration: Configuration = { ...votersOf('n2', 'n3', 'n4'), learners: [memberOf('n1')] };
     const n1 = new Single({ configuration }).hear('n2', heartbeat(1));
     wait(n1, 999);

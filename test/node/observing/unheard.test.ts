@@ -18,7 +18,9 @@ afterEach(() => {
   process.exitCode = exitCode;
 });
 
-/** Its state machine fails on `bad`, and returns what cannot be kept for the rest. */
+/**
+ * Opens a node whose state machine throws on `bad`, and otherwise returns a result that cannot be encoded.
+ */
 async function open(changes: object = {}) {
   const node = await RaftNode.open<string, unknown, null, null>({
     id: 'a',
@@ -44,7 +46,7 @@ async function fail(node: Awaited<ReturnType<typeof open>>) {
   await node.close();
 }
 
-it('a replica that fails while nobody listens says so, with the way out, and the process ends with 1', async () => {
+it('a replica that fails without a `stopped` listener emits a warning with advice and sets exit code 1', async () => {
   await fail(await open());
   expect(said).toEqual([
     expect.stringMatching(/^replica a stopped: .* entry 3 .*: cannot\. .*CommandRefused/),
@@ -52,18 +54,20 @@ it('a replica that fails while nobody listens says so, with the way out, and the
   expect(process.exitCode).toBe(1);
 });
 
-it('a snapshot that fails with nothing is told of like any other', async () => {
+it('a snapshot that throws undefined causes a warning like any other failure', async () => {
   const snapshot = () => {
     throw undefined;
   };
   const node = await open({ stateMachine: { apply: () => 1, query: () => null, snapshot } });
   await node.propose('good');
   await node.snapshot().catch(() => {});
-  expect(said).toEqual([expect.stringMatching(/^replica a has no snapshot of entry 3, .*: undefined$/)]);
+  expect(said).toEqual([
+    expect.stringMatching(/^replica a failed to take a snapshot at entry 3, .*: undefined$/),
+  ]);
   await node.close();
 });
 
-it('leaves the word to a logger, and the ending to whoever listens', async () => {
+it('a logger suppresses the warning, and a `stopped` listener also suppresses the exit code', async () => {
   const told: string[] = [];
   const level = (_event: unknown, text: string) => told.push(text);
   const logger = { child: () => ({ info() {}, warn: level, error: level, fatal: level }) };
@@ -77,7 +81,7 @@ it('leaves the word to a logger, and the ending to whoever listens', async () =>
   expect([said, process.exitCode]).toEqual([[], undefined]);
 });
 
-it('a node that is closed has nothing to say, and an exit status that was set stays', async () => {
+it('closing a node causes no warning, and a failure keeps an exit code that is already set', async () => {
   await (await open()).close();
   expect([said, process.exitCode]).toEqual([[], undefined]);
   process.exitCode = 3;
@@ -85,7 +89,7 @@ it('a node that is closed has nothing to say, and an exit status that was set st
   expect(process.exitCode).toBe(3);
 });
 
-it('a snapshot that fails is told of, for the log grows until one succeeds', async () => {
+it('a failed snapshot causes a warning, because the log grows until one succeeds', async () => {
   const stateMachine = {
     apply: () => null,
     query: () => null,
@@ -97,17 +101,17 @@ it('a snapshot that fails is told of, for the log grows until one succeeds', asy
   await eventually(() => truth(said.length > 0));
   await node.close();
   expect(said[0]).toMatch(
-    /^replica a has no snapshot of entry 1, and keeps its log until it has one: no state/,
+    /^replica a failed to take a snapshot at entry 1, and will not compact its log until a snapshot succeeds: no state/,
   );
 });
 
-it('a result that cannot be kept for a retry is told of once', async () => {
+it('results that cannot be stored for retries cause only one warning', async () => {
   const node = await open();
   const session = await node.session();
   for (const command of ['one', 'two'])
     expect((await session.propose(command)) as () => string).toBeTypeOf('function');
   await node.close();
   expect(said).toEqual([
-    expect.stringMatching(/^replica a cannot keep the result of entry 4 .*value is a function/),
+    expect.stringMatching(/^replica a cannot store the result of entry 4 .*value is a function/),
   ]);
 });

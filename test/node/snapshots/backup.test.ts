@@ -35,7 +35,7 @@ async function whole(node: Pick<Node, 'backup'>): Promise<Buffer> {
   return Buffer.concat(pieces);
 }
 
-/** Restores into a cluster of these members, and opens it on the same network. */
+/** Restores a backup into a new cluster with these members, and opens it on the same network. */
 async function restored(
   backup: Buffer,
   ids: readonly string[],
@@ -52,7 +52,7 @@ async function restored(
 }
 
 describe('a backup', () => {
-  it('makes a cluster of other members that holds what was applied, and goes on from there', async () => {
+  it('restores into a working cluster with different members and all applied state', async () => {
     const { nodes: old, leader } = await nodes.found(['n1', 'n2', 'n3']);
     for (let i = 0; i < 20; i += 1) await leader.propose(2);
     const before = leader.status();
@@ -75,7 +75,7 @@ describe('a backup', () => {
     }
   });
 
-  it('holds everything whose proposal had resolved, while more is proposed, and uses a snapshot that covers it', async () => {
+  it('contains every resolved proposal under concurrent writes, and reuses a snapshot that is up to date', async () => {
     const node = await nodes.open({ ...alone, snapshots: seldom });
     await node.waitForLeader();
     let resolved = 0;
@@ -99,7 +99,7 @@ describe('a backup', () => {
   });
 
   it.each(['memory', 'files'] as const)(
-    'is read to its end although newer snapshots and floors pass it meanwhile (%s)',
+    'can be read to the end while newer snapshots are taken and the log is compacted (%s)',
     async (kind) => {
       const stateMachine = new Big(3_500_000);
       const storage = kind === 'memory' ? memoryStorage() : fileStorage({ directory: join(directory, 'n1') });
@@ -132,7 +132,7 @@ describe('a backup', () => {
     },
   );
 
-  it('that nobody reads to its end lets its snapshot go', async () => {
+  it('releases its snapshot if the consumer stops early', async () => {
     const counted = countingHolds(memoryStorage());
     const node = await nodes.open({ ...alone, storage: counted.storage, stateMachine: new Big(5_000_000) });
     await node.waitForLeader();
@@ -154,12 +154,12 @@ describe('a backup', () => {
     );
     await expect(cut).rejects.toThrow('the disk is full');
     await eventually(() => truth(counted.held === 0));
-    // Never begun, it holds nothing.
+    // A backup that was never started pins no snapshot.
     await node.backup().return(undefined);
     expect(counted.held).toBe(0);
   });
 
-  it('of a state machine that fails with nothing fails with an error, as streams need', async () => {
+  it('fails with an Error if the state machine throws null, so that streams see the failure', async () => {
     const snapshot = () => {
       throw null;
     };
@@ -173,7 +173,7 @@ describe('a backup', () => {
     });
   });
 
-  it('reads no more than what was asked for', async () => {
+  it('reads the snapshot only on demand', async () => {
     const counted = countingHolds(memoryStorage());
     const node = await nodes.open({ ...alone, storage: counted.storage, stateMachine: new Big(5_000_000) });
     await node.waitForLeader();
@@ -189,7 +189,7 @@ describe('a backup', () => {
 });
 
 describe('a backup that cannot be taken', () => {
-  it('of a state machine without snapshot is refused', async () => {
+  it('is refused if the state machine has no snapshot()', async () => {
     const stateMachine: StateMachine<number, number, string, number> = {
       apply: (amount) => amount,
       query: () => 0,
@@ -202,13 +202,13 @@ describe('a backup that cannot be taken', () => {
     await expect(refused).rejects.toThrow('no snapshot()');
   });
 
-  it('of a replica that applied nothing yet is refused', async () => {
+  it('is refused if the replica has not applied any entry', async () => {
     const members = ['n1', 'n2'].map((id) => ({ id, address: id }));
     const node = await nodes.open({ id: 'n1', bootstrap: { members } });
-    await expect(whole(node)).rejects.toThrow('nothing was applied yet');
+    await expect(whole(node)).rejects.toThrow('no entry has been applied yet');
   });
 
-  it('of a node that is closed, before or meanwhile, ends with that', async () => {
+  it('fails with Closed if the node is closed before or during the backup', async () => {
     const node = await nodes.open({ ...alone, stateMachine: new Big(3_000_000) });
     await node.waitForLeader();
     await node.propose(1);
@@ -220,7 +220,7 @@ describe('a backup that cannot be taken', () => {
     await expect(whole(node)).rejects.toThrow(Closed);
   });
 
-  it('passes on what the state machine threw', async () => {
+  it('rethrows the error from the snapshot() method of the state machine', async () => {
     const stateMachine = new Total();
     stateMachine.snapshot = () => {
       throw new Error('out of memory');
@@ -232,7 +232,7 @@ describe('a backup that cannot be taken', () => {
   });
 
   it.each(['short', 'failing'] as const)(
-    'ends in an error, and without its end, on a %s snapshot, and is refused by restore',
+    'fails before its checksum on a %s snapshot read, and restore refuses the partial output',
     async (fault) => {
       const faults = countingHolds(memoryStorage());
       const node = await nodes.open({ ...alone, storage: faults.storage, stateMachine: new Big(3_000_000) });
@@ -253,7 +253,7 @@ describe('a backup that cannot be taken', () => {
   );
 });
 
-/** A Total whose snapshot is long: its digits, then as many zeros behind a point. */
+/** A `Total` with a large snapshot: the total and a decimal point, padded with zeros to `size` bytes. */
 class Big extends Total {
   readonly #size: number;
 
@@ -267,7 +267,7 @@ class Big extends Total {
   }
 }
 
-/** Counts what is asked of a storage's snapshots, and reads as badly as it is told to. */
+/** Wraps a storage to count snapshot reads and pins, and to inject the read fault set in `fault`. */
 function countingHolds(storage: Storage): {
   readonly storage: Storage;
   held: number;
