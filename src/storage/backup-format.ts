@@ -5,34 +5,35 @@ import { parseConfigurationValue, plainConfiguration } from '../raft/log/entry-c
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 
 /**
- * The bytes of a backup, in order:
+ * The layout of a backup file:
  *
- *     16  magic
- *      4  version       \
- *      4  header length  |  little-endian; the checksum is over all of the head but itself
- *      4  head checksum /
- *         header        JSON
- *         content       of the snapshot, `size` bytes of it
- *     32  SHA-256       over everything before
+ *    16  magic
+ *     4  version       \
+ *     4  header length  |  little-endian; the checksum covers the whole head except itself
+ *     4  head checksum /
+ *        header        JSON
+ *        content       the snapshot content, `size` bytes
+ *    32  SHA-256       covers all preceding bytes
  *
- * A backup without its end is none: what breaks off never looks whole. Magic, version, length and checksum stand
- * there in every version, so that one which is not understood is told from one that is damaged.
+ * The trailing digest is mandatory, so a truncated backup never looks complete. Magic, version, length and
+ * checksum have the same position in every format version, so that an unsupported version can be
+ * distinguished from a damaged file.
  */
 const MAGIC = Buffer.from('kontiki backup\r\n', 'latin1');
 const VERSION = 1;
 export const BACKUP_PREFIX_BYTES = MAGIC.length + 12;
 export const BACKUP_TRAILER_BYTES = 32;
-/** Longer than any header is: a damaged length must not make anyone reserve gigabytes. */
+/** An upper bound on the header length, so that a corrupt length field cannot cause a huge allocation. */
 const HEADER_BYTES_MAX = 16 * 1024 * 1024;
 
-/** What a backup is of. */
+/** Describes the snapshot that a backup contains, and the cluster and group it came from. */
 export interface BackupHeader extends SnapshotMeta {
-  /** The cluster it was taken of. */
+  /** The cluster from which the backup was taken. */
   readonly clusterId: ClusterId;
   readonly group: GroupId;
 }
 
-/** What a backup begins with. */
+/** Encodes the start of a backup: the fixed-size prefix followed by the JSON header. */
 export function encodeBackupHead(header: BackupHeader): Buffer {
   const { clusterId, group, index, term, configuration, size, digest } = header;
   const plain = {
@@ -53,12 +54,12 @@ export function encodeBackupHead(header: BackupHeader): Buffer {
   return Buffer.concat([prefix, text]);
 }
 
-/** Its digest under way, over everything from the first byte on. */
+/** Creates the running digest of a backup. Feed it every byte that precedes the trailer. */
 export function backupDigest(): Digest {
   return sha256();
 }
 
-/** What a backup ends with. Ends the digest. */
+/** Finishes the digest and returns it as the trailer, the last bytes of a backup. */
 export function encodeBackupTrailer(digest: Digest): Buffer {
   return Buffer.from(digest.finish(), 'hex');
 }
@@ -67,7 +68,9 @@ export type BackupPrefix =
   | { readonly kind: 'not-a-backup' }
   | { readonly kind: 'found'; readonly headerBytes: number };
 
-/** How long the header is that follows the first bytes of a file; what they say is not checked yet. */
+/**
+ * Checks the magic and reads the header length from a file's first bytes. The checksum is not verified yet.
+ */
 export function decodeBackupPrefix(prefix: Buffer): BackupPrefix {
   const isMagic = prefix.subarray(0, MAGIC.length).equals(MAGIC.subarray(0, prefix.length));
   if (!isMagic || prefix.length === 0) return { kind: 'not-a-backup' };
@@ -80,21 +83,25 @@ export type DecodedHead =
   | { readonly kind: 'other-version'; readonly version: number }
   | { readonly kind: 'damaged'; readonly why: string };
 
-/** What a backup's first bytes say. `text` is as long as the prefix told, or as long as the file had it. */
+/**
+ * Verifies and decodes the prefix and header of a backup. `text` holds the header bytes: as many as the
+ * prefix specifies, or fewer if the file ends early.
+ */
 export function decodeBackupHead(prefix: Buffer, text: Buffer): DecodedHead {
-  if (prefix.length < BACKUP_PREFIX_BYTES) return { kind: 'damaged', why: 'it ends within its first bytes' };
+  if (prefix.length < BACKUP_PREFIX_BYTES)
+    return { kind: 'damaged', why: 'the file ends before its header begins' };
   if (text.length !== prefix.readUInt32LE(MAGIC.length + 4)) {
-    return { kind: 'damaged', why: 'it ends within its header, or the length of that was changed' };
+    return { kind: 'damaged', why: 'the file ends inside its header, or the header length is corrupt' };
   }
   if (headChecksum(prefix, text) !== prefix.readUInt32LE(MAGIC.length + 8)) {
-    return { kind: 'damaged', why: "its header's checksum is wrong" };
+    return { kind: 'damaged', why: 'its header checksum does not match' };
   }
   const version = prefix.readUInt32LE(MAGIC.length);
   if (version !== VERSION) return { kind: 'other-version', version };
   try {
     return { kind: 'header', header: parseHeader(JSON.parse(text.toString('utf8'))) };
   } catch (error) {
-    return { kind: 'damaged', why: `its header is none: ${(error as Error).message}` };
+    return { kind: 'damaged', why: `its header is invalid: ${(error as Error).message}` };
   }
 }
 

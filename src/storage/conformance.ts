@@ -1,5 +1,6 @@
 /**
- * Whether a storage keeps the contract: a suite for any test runner.
+ * A conformance suite that checks a `Storage` implementation against the contract. Works with any test
+ * runner.
  *
  * @module kontiki/storage/conformance
  */
@@ -15,17 +16,17 @@ import { transferFacts } from './conformance/transfer-facts.ts';
 
 export { type InPlace, Place, type StorageFixture } from './conformance/place.ts';
 
-/** The two functions of a test runner that the suite needs; vitest's and node:test's fit. */
+/** The two test runner functions that the suite needs. Those of vitest and `node:test` both fit. */
 export interface StorageConformanceHooks {
   describe(name: string, body: () => void): void;
   it(name: string, body: () => Promise<void>): void;
 }
 
 /**
- * What every storage must do. Whoever writes one runs this in their own tests:
+ * Registers the test cases that every storage must pass. Call it from the tests of a custom storage:
  * `storageConformance({ describe, it }, 'mine', async () => ({ storage: () => ..., dispose: ... }))`.
  *
- * It closes and opens the place again after writing and checks what is there; it does not crash it.
+ * The cases write, close and reopen the storage, then check its contents. They do not simulate crashes.
  */
 export function storageConformance(
   hooks: StorageConformanceHooks,

@@ -10,89 +10,109 @@ export type { LogFloor } from '../raft/effect.ts';
 export type { SnapshotMeta } from '../raft/log/snapshot.ts';
 
 /**
- * What a user hands to `RaftNode.open`: it can open (and reopen) one directory, or its like. Every open
- * makes a new instance with a boot greater by one.
+ * The storage that is passed to `RaftNode.open`. It opens (and reopens) one directory or an equivalent data
+ * store. Each open returns a new instance whose boot number is one higher than the last.
  */
 export interface Storage {
   /**
-   * @throws StorageRefused when what is there cannot be opened as it is: another replica's or cluster's
-   *   directory, one in use, a format from the future, damage. `reason` tells which.
+   * @throws StorageRefused if the stored data cannot be opened: it belongs to another replica or cluster, is
+   *   in use, has a newer format, or is damaged. `reason` says which.
    */
   open(request: StorageOpenRequest): Promise<StorageInstance>;
 }
 
 export interface StorageOpenRequest {
   readonly id: NodeId;
-  /** When given, a storage that belongs to another cluster is refused. */
+  /** If set, a storage that belongs to a different cluster is refused. */
   readonly clusterId?: ClusterId;
   /**
-   * The cluster does not take this incarnation for a member any more (its disk was copied or rolled back): a
-   * storage that has it is emptied and gets another incarnation, boot 1. One that has another stays as it is.
+   * An incarnation that the cluster no longer accepts as a member, because its disk was copied or rolled
+   * back. If the storage has this incarnation, it is wiped and gets a new incarnation with boot number 1. A
+   * storage with any other incarnation is left unchanged.
    */
   readonly forget?: Incarnation;
   /**
-   * Called with what the storage knows of its space, after it was opened and then as often as it asks, until it is
-   * closed. One that has no bound, or does not know it, never calls.
+   * Receives the storage's free space: after opening, and then each time the storage measures it, until it is
+   * closed. A storage with unlimited or unknown capacity never calls this.
    */
   readonly onSpace?: (space: StorageSpace) => void;
   /**
-   * A storage that is refused for its lost promises is kept aside, and begins anew in its place, with another
-   * incarnation. Any other is opened, or refused, as without this.
+   * Enables quarantine. If the storage would be refused because its identity, vote or compaction point is
+   * lost (see `LostPromises`), its data is moved away and kept, and it starts empty with a new incarnation.
+   * In all other cases this option has no effect.
    */
   readonly putAside?: true;
   /**
-   * The instance serves one replica for each of several groups. What is wrong with one log is then told by its `openLog`, and
-   * ends its use alone: the others go on. A storage that does not look here refuses, or fails, as a whole.
+   * Set when the instance serves the replicas of several groups. Damage to one log is then reported by that
+   * log's `openLog` and affects only that log; the others keep working. A storage that ignores this option
+   * refuses or fails as a whole.
    */
   readonly isShared?: true;
 }
 
-/** How much room there is, at the moment when it was asked for. */
+/** One measurement of the free disk space available to a storage. */
 export interface StorageSpace {
   readonly directory: string;
   readonly freeBytes: number;
-  /** How much is to stay free. */
+  /** The amount of space that should stay free, in bytes. */
   readonly reserveBytes: number;
-  /** Once there is less than the reserve, and until there is so much again: to be given no entries meanwhile. */
+  /**
+   * The free space at which `nearlyFull` is cleared again. From the time free space drops below
+   * `reserveBytes` until it reaches this value, the storage should be given no entries.
+   */
   readonly enoughBytes: number;
   readonly nearlyFull: boolean;
 }
 
-/** One open of a storage. Serves many groups. */
+/** An open storage. One instance can hold the logs and snapshots of many groups. */
 export interface StorageInstance {
   readonly identity: StorageIdentity;
-  /** Those of which it has anything. A node does not `forget` a storage that has others than its own. Absent: it has none. */
+  /**
+   * The groups for which the storage holds any data. A node does not wipe (`forget`) a storage that holds
+   * groups other than its own. If absent, the storage is assumed to hold no other groups.
+   */
   readonly groups?: readonly GroupId[] | undefined;
-  /** Makes the cluster id durable. Only once in a storage's life, and only while it is empty. */
+  /**
+   * Makes the cluster id durable. The id is set only once in a storage's lifetime, while the storage is
+   * empty.
+   */
   adoptCluster(clusterId: ClusterId): Promise<void>;
-  /** Opens the log of one group, which starts empty. At most once per group and instance. */
+  /**
+   * Opens the log of one group; a new log is empty. Call it at most once per group and instance, unless
+   * `closeLog` was called in between.
+   */
   openLog(group: GroupId, options?: OpenLogOptions): Promise<LogStorage>;
   /**
-   * Nobody uses the log of this group any more. Once what was handed over has ended, `openLog` opens it again, as a later boot: `identity`
-   * tells that from then on. Absent: each log is opened once.
+   * Releases a group's log that is no longer in use. Once its pending writes have settled, `openLog` can open
+   * it again. Reopening increments the boot number in `identity`. If this method is absent, each log can be
+   * opened only once per instance.
    */
   closeLog?(group: GroupId): Promise<void>;
   snapshots(group: GroupId): SnapshotStorage;
   stats(): StorageStats;
   /**
-   * Resolves when the instance has failed by what nobody waits for, such as a scrub; it may when a write failed. Never
-   * for a storage that does nothing by itself.
+   * Resolves when the instance fails in background work that no caller awaits, such as a scrub. It may also
+   * resolve when a write fails. It never resolves for a storage that does no background work.
    */
   readonly failed: Promise<StorageFailed>;
   /**
-   * Finishes what is under way, syncs the mark, releases the directory. Idempotent. Where a disk does not answer it may take
-   * for ever: a node goes on without it after 10 s.
+   * Finishes pending operations, syncs the durability watermark, and releases the directory. Idempotent. It
+   * may never resolve if the disk hangs; a node stops waiting for it after 10 s.
    */
   close(): Promise<void>;
 }
 
 export interface OpenLogOptions {
   /**
-   * The group's latest snapshot, null when there is none. A log whose floor lies beyond it lacks what lies between the two
-   * (docs/decisions/0010): it begins after this one, and says that it is damaged. Not given: the floor is taken at its word.
+   * The group's latest snapshot, or null if there is none. If the log's floor (compaction point) lies beyond
+   * this snapshot, the entries between the two are missing (docs/decisions/0010): the log then starts after
+   * the snapshot and reports damage. If omitted, the floor is trusted without this check.
    */
   readonly snapshot?: SnapshotMeta | null;
-  /** Nobody ever voted by this log: a lost vote, of which nothing tells whose it was, was another's. Default false. */
+  /**
+   * Set if no vote was ever cast with this log. An unreadable hard state that cannot be attributed to any
+   * group is then known to belong to another log. Default false.
+   */
   readonly isNew?: boolean;
 }
 
@@ -100,58 +120,74 @@ export interface StorageIdentity {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
   readonly boot: number;
-  /** null until adopted. */
+  /** null until `adoptCluster` is called. */
   readonly clusterId: ClusterId | null;
-  /** There for ever in a storage that began anew in the place of one whose promises were lost. */
+  /**
+   * Present, permanently, if this storage was started empty after its damaged predecessor was quarantined.
+   */
   readonly putAside?: PutAside;
 }
 
-/** What a storage was before its promises were lost. */
+/**
+ * Describes a quarantined storage: one that was moved away because its identity, vote or compaction point was
+ * lost.
+ */
 export interface PutAside {
-  /** Where all of it is kept. */
+  /** The directory that keeps all the quarantined data. */
   readonly directory: string;
-  /** What was lost, for an operator. */
+  /** A description of what was lost, for an operator. */
   readonly why: string;
 }
 
-/** What was found when the log was opened. Of a damaged log: the part before what is missing. */
+/**
+ * The state of a log when it was opened. For a damaged log, it describes the part before the first missing
+ * entry.
+ */
 export interface RecoveredLog {
   readonly hardState: HardState;
   readonly floor: LogFloor;
-  /** `floor.index` when there are no entries. */
+  /** The index of the last entry, or `floor.index` if there are no entries. */
   readonly lastIndex: Index;
-  /** Terms of the entries after the floor, as runs. */
+  /** The terms of the entries after the floor (compaction point), run-length encoded. */
   readonly runs: readonly TermRun[];
-  /** Every configuration entry after the floor, in order. */
+  /** Every configuration entry after the floor (compaction point), in order. */
   readonly configurations: readonly ConfigurationEntry[];
-  /** null for a log that is whole, as far as can be known. */
+  /** The detected damage, or null if the log appears intact. */
   readonly damage: LogDamage | null;
-  /** Missing, and of no consequence: a snapshot holds it, and the log begins after that. Absent when nothing is so. */
+  /**
+   * Entries that are missing but harmless, because a snapshot includes them and the log starts after that
+   * snapshot. Absent if there are none.
+   */
   readonly covered?: CoveredDamage;
 }
 
-/** What a disk lost of a log, and a snapshot makes up for. */
+/** Log entries that the disk lost, but that are no longer needed because a snapshot includes them. */
 export interface CoveredDamage {
-  /** Entries `from` .. `to`, both inclusive; in order. */
+  /** The missing ranges in index order; `from` and `to` are both inclusive. */
   readonly holes: readonly { readonly from: Index; readonly to: Index }[];
-  /** For an operator: shard and indexes. */
+  /** A description for an operator, naming the shard and the indexes. */
   readonly report: string;
 }
 
-/** What is missing of a log, and may have been acknowledged (docs/decisions/0010). */
+/** Describes entries that are missing from a log and may have been acknowledged (docs/decisions/0010). */
 export interface LogDamage {
   /**
-   * Missing in the middle, in order: the first begins after `lastIndex`. What lies between and after them is held, can
-   * be read, and stays until a write begins at or before it. Empty when the end is missing.
+   * The ranges missing from the middle of the log, in order; the first starts right after `lastIndex`.
+   * Entries between and after the holes are still stored and readable, until a write starts at or before
+   * them. Empty if the end of the log is missing.
    */
   readonly holes: readonly LogHole[];
-  /** The log's last entry, held or not. null when it is not known: the end is missing. */
+  /**
+   * The position of the log's last entry, even if that entry is missing. null if the end of the log is
+   * unknown.
+   */
   readonly end: LogPosition | null;
-  /** What is wrong, for an operator: shard, blocks and indexes. */
+  /** A description of the damage for an operator, naming the shard, blocks and indexes. */
   readonly report: string;
   /**
-   * Of a log that lost the snapshot it begins after: the configuration in force where that ended. The members are whom to
-   * ask for what is missing, as the log itself may not name anybody any more. Absent where the snapshot is there.
+   * Present only if the snapshot that precedes the log is lost: the latest configuration that is still known.
+   * The replica requests the missing entries from its members, since the readable part of the log may no
+   * longer name any.
    */
   readonly configuration?: Configuration;
 }
@@ -161,47 +197,61 @@ export interface LogPosition {
   readonly term: Term;
 }
 
-/** Entries `from` .. `to`, both inclusive, are missing. */
+/** A range of missing log entries, `from` .. `to` inclusive. */
 export interface LogHole {
   readonly from: Index;
   readonly to: Index;
   /**
-   * The last of them, or the entry after them: whoever holds an entry of this term at this index holds, before
-   * it, the very entries that are missing (Log Matching, paper 5.3).
+   * The position of the last missing entry, or of the entry right after the hole. Any replica that has an
+   * entry with this index and term also has exactly the missing entries (Log Matching, paper 5.3).
    */
   readonly anchor: LogPosition;
 }
 
 /**
- * The log of one group. `write` is ordered, and durable when it resolves; several may be under way and resolve in
- * the order of the calls. Of one that a crash interrupts the hard state may be found alone, or all but the floor;
- * cut and entries only together. When a write fails, what reached the disk is unknown: the whole instance is poisoned, every pending and later write of every group on it rejects with
- * StorageFailed, and nothing is retried. The way on is a new instance.
+ * The log of one group. Writes are ordered, and durable when they resolve. Several may be in flight, and they
+ * resolve in call order.
+ *
+ * If a crash interrupts a write, recovery may find only its hard state, or everything except its floor
+ * (compaction point). Its truncation and its entries are applied together or not at all.
+ *
+ * When a write fails, it is unknown what reached the disk, so the whole instance is poisoned: every pending
+ * and later write of every group rejects with StorageFailed, and nothing is retried. To continue, open a new
+ * instance.
  */
 export interface LogStorage {
   readonly recovered: RecoveredLog;
-  /** Resolves when this log has failed and the rest of a shared instance has not. Absent: they only fail together. */
+  /**
+   * Resolves when this log fails while the other logs of a shared instance keep working. If absent, logs only
+   * fail together with the instance.
+   */
   readonly failed?: Promise<StorageFailed>;
   write(request: WriteRequest): Promise<void>;
   /**
-   * Durable entries `from` .. `to` inclusive, at least one, stopping once `bytesMax` (charged by
-   * `entryBytes`) is reached. Rejects with EntriesGone when the log holds `from` no more (compacted or cut
-   * meanwhile), which is no failure; with StorageFailed when they cannot be read or are damaged.
+   * Reads the durable entries `from` .. `to` inclusive. Returns at least one entry, and stops at `bytesMax`
+   * (measured with `entryBytes`). Rejects with EntriesGone if `from` was compacted or truncated away, which
+   * does not fail the storage. Rejects with StorageFailed if the entries are unreadable or damaged.
    */
   read(range: { from: Index; to: Index; bytesMax: number }): Promise<Entry[]>;
-  /** The term of a durable entry, the floor's included; null when it is not held. Of a damaged log also beyond its holes. */
+  /**
+   * Returns the term of a durable entry or of the floor (compaction point), or null if the log does not hold
+   * that index. In a damaged log it also covers the entries after the holes.
+   */
   termAt(index: Index): Term | null;
   /**
-   * Fills the end of a hole: `entries` are consecutive, and the last of them is the last that is missing. Durable when
-   * it resolves, and in order with writes.
+   * Fills a hole from its end: `entries` must be consecutive and end with the hole's last missing entry. The
+   * repair is ordered with writes, and durable when it resolves.
    *
-   * @returns what is still missing: the holes that are left, each with its anchor, or, once the last is filled, the whole
-   *   log, with `damage` null. null when the log has no such hole (any more): a write began at or before it.
+   * @returns the state of the log afterwards. `damage` lists the remaining holes with their anchors, or is
+   *   null once the last hole is filled. Returns null if the log has no such hole, for example because a
+   *   write has since started at or before it.
    */
   repair(entries: readonly Entry[]): Promise<RecoveredLog | null>;
 }
 
-/** The storage's half of a core's write effect; `floor` comes from compaction. */
+/**
+ * The part of the Raft core's write effect that goes to storage. `floor` is the new compaction point, if any.
+ */
 export interface WriteRequest {
   readonly writeId: RequestId;
   readonly hardState?: HardState;
@@ -211,31 +261,41 @@ export interface WriteRequest {
 }
 
 /**
- * Snapshots of one group: streamed, checksummed, written aside, synced, renamed, directory synced.
- * `latest` never shows one that is not complete and verified. Few are kept: the newest, the oldest that no
- * durable floor passed, the one read last, and those that are held; others go once a newer one is durable and
+ * The snapshots of one group. A snapshot is streamed to a temporary file, checksummed, synced and renamed,
+ * and then the directory is synced. `latest` returns only complete, verified snapshots.
+ *
+ * The storage retains the newest snapshot, the oldest one at or above the durable floor (compaction point),
+ * the one read most recently, and any that are held. It deletes the others once a newer one is durable and
  * verified.
  */
 export interface SnapshotStorage {
-  /** The newest, also when the log ends before it or has another term there: a crash came before the floor. */
+  /**
+   * Returns the newest snapshot. The log may end before it or have a different term at its index, if a crash
+   * happened before the matching compaction point was written.
+   */
   latest(): Promise<SnapshotMeta | null>;
   /**
-   * What of the range lies within the content. Rejects with SnapshotMismatch when that very snapshot is not
-   * kept any more, which is no failure (a durable floor above it or a newer one lets it go, and one of the same
-   * index and term takes its place); with StorageFailed when it cannot be read, and SnapshotDamaged when the disk changed
-   * it, as far as the storage can tell from the range alone. Several may be read at once.
+   * Reads a byte range of a snapshot, clamped to the end of its content. Concurrent reads are allowed.
+   *
+   * Rejects with SnapshotMismatch if that exact snapshot is no longer retained, which does not fail the
+   * storage: a durable compaction point above it or a newer snapshot may have removed it, or one with the
+   * same index and term may have replaced it. Rejects with StorageFailed if the read fails, and with
+   * SnapshotDamaged if the storage detects corruption in the range.
    */
   read(meta: SnapshotMeta, range: { offset: number; length: number }): Promise<Uint8Array>;
   /**
-   * Keeps that very snapshot, whatever newer ones and floors come, until the returned function is called, which
-   * may be called more than once. Rejects with SnapshotMismatch when it is not kept any more.
+   * Retains that exact snapshot, regardless of newer snapshots and compactions, until the returned function
+   * is called. That function is idempotent. Rejects with SnapshotMismatch if the snapshot is no longer
+   * retained.
    */
   hold(meta: SnapshotMeta): Promise<() => void>;
   /**
-   * Writes a snapshot from chunks; durable and verified when it resolves. The next chunk is asked for once the
-   * last one is written. With `expected`, content of another size or digest rejects with SnapshotMismatch
-   * and is never shown; that is no failure of the storage. When `chunks` throws, the write rejects with
-   * what it threw, and nothing of it stays.
+   * Writes a snapshot from chunks; it is durable and verified when the promise resolves. Each chunk is
+   * requested only after the previous one is written.
+   *
+   * If `expected` is given and the size or digest differs, the write rejects with SnapshotMismatch and the
+   * snapshot never becomes visible; this does not fail the storage. If `chunks` throws, the write rejects
+   * with that error and leaves nothing behind.
    */
   write(
     at: Pick<SnapshotMeta, 'index' | 'term' | 'configuration'>,
@@ -244,17 +304,20 @@ export interface SnapshotStorage {
   ): Promise<SnapshotMeta>;
 }
 
-/** Counters of one instance since it was opened; they can be asked for after it was closed as well. */
+/** The counters of one storage instance since it was opened. They remain readable after it is closed. */
 export interface StorageStats {
   readonly writes: number;
   readonly blocks: number;
   readonly syncs: number;
-  /** Of the blocks, as they are stored. */
+  /** The total size of the written blocks as stored, after compression. */
   readonly bytesWritten: number;
-  /** As many as there would be without compression: how well that does is this over `bytesWritten`. */
+  /**
+   * The size that the written blocks would have without compression. The compression ratio is `rawBytes /
+   * bytesWritten`.
+   */
   readonly rawBytes: number;
-  /** Writes handed over and not yet durable. */
+  /** The number of writes that were submitted but are not durable yet. */
   readonly pendingWrites: number;
-  /** How long each sync of the log took, the append before it included: as many as `syncs`. */
+  /** The duration of each log sync, including the append before it. Its count equals `syncs`. */
   readonly syncLatency: HistogramValue;
 }

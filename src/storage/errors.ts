@@ -10,19 +10,31 @@ export type StorageRefusal =
   | 'not-writable'
   | 'wrong-options';
 
-/** Who this replica is, how it voted, or where its log begins is lost: nobody may go on as the server it was. */
+/**
+ * Describes the loss of durable state that Raft's safety depends on: the replica's identity, its term and
+ * vote, or the start of its log. The replica must not continue as the same server.
+ */
 export interface LostPromises {
-  /** What is lost, for an operator. */
+  /** A description of what is lost, for an operator. */
   readonly what: string;
-  /** The latest that can still be read of each group there is; null where none can. Empty when not even groups can. */
+  /**
+   * For each group, the latest configuration that is still readable, or null if none is. Empty if not even
+   * the groups are known.
+   */
   readonly configurations: readonly (Configuration | null)[];
 }
 
-/** A storage that cannot be opened as it is. Nothing was changed. The message says what to do. */
+/**
+ * Thrown when a storage cannot be opened in its current state. Nothing was changed, and the message says what
+ * to do.
+ */
 export class StorageRefused extends Error {
   readonly code = 'KONTIKI_STORAGE_REFUSED';
   readonly reason: StorageRefusal;
-  /** null unless these are what is damaged: then `open` with `putAside` makes another server of the storage. */
+  /**
+   * Set if the replica's identity, vote or compaction point is lost, and null otherwise. In that case,
+   * opening with `putAside` quarantines the data and starts a new incarnation.
+   */
   readonly lostPromises: LostPromises | null;
   constructor(
     reason: StorageRefusal,
@@ -48,7 +60,10 @@ export type RecoveryRefusal =
   | 'several-groups'
   | 'nothing-to-recover';
 
-/** No cluster is made of a backup or of survivors. Nothing was written. The message says what to do. */
+/**
+ * Thrown when a cluster cannot be created from a backup or from surviving directories. Nothing was written,
+ * and the message says what to do.
+ */
 export class RecoveryRefused extends Error {
   readonly code = 'KONTIKI_RECOVERY_REFUSED';
   readonly reason: RecoveryRefusal;
@@ -61,7 +76,7 @@ export class RecoveryRefused extends Error {
 
 export type InspectionRefusal = 'not-a-storage' | 'in-use' | 'other-format' | 'unreadable' | 'no-room';
 
-/** A directory that cannot be inspected. Nothing was changed. The message says what to do. */
+/** Thrown when a directory cannot be inspected. Nothing was changed, and the message says what to do. */
 export class InspectionRefused extends Error {
   readonly code = 'KONTIKI_INSPECTION_REFUSED';
   readonly reason: InspectionRefusal;
@@ -72,7 +87,7 @@ export class InspectionRefused extends Error {
   }
 }
 
-/** A write, sync or read failed while running. The instance is poisoned; reopen it. */
+/** A write, sync or read failed on an open storage. The instance is poisoned and must be reopened. */
 export class StorageFailed extends Error {
   readonly code = 'KONTIKI_STORAGE_FAILED';
   constructor(message: string, options?: { cause?: unknown }) {
@@ -81,7 +96,10 @@ export class StorageFailed extends Error {
   }
 }
 
-/** The log does not hold these entries any more: compacted into a snapshot, or cut. The storage is well. */
+/**
+ * The log no longer holds the requested entries, because they were compacted or truncated. The storage
+ * remains usable.
+ */
 export class EntriesGone extends Error {
   readonly code = 'KONTIKI_ENTRIES_GONE';
   constructor(message: string) {
@@ -90,7 +108,7 @@ export class EntriesGone extends Error {
   }
 }
 
-/** Bytes of a kept snapshot are not what was written: its disk changed or lost them. The rest of the storage is well. */
+/** A stored snapshot is corrupt or truncated on disk. The rest of the storage remains usable. */
 export class SnapshotDamaged extends StorageFailed {
   constructor(message: string) {
     super(message);
@@ -98,7 +116,10 @@ export class SnapshotDamaged extends StorageFailed {
   }
 }
 
-/** A snapshot's content is not what it was said to be. Nothing of it is kept; the storage is well. */
+/**
+ * A snapshot does not have the expected size or digest and was discarded, or the requested snapshot is no
+ * longer retained. The storage remains usable.
+ */
 export class SnapshotMismatch extends Error {
   readonly code = 'KONTIKI_SNAPSHOT_MISMATCH';
   constructor(message: string) {

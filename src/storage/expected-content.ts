@@ -1,16 +1,24 @@
 import type { SnapshotMeta } from './contract.ts';
 import { SnapshotMismatch } from './errors.ts';
 
-/** What a snapshot's content was said to be by whoever sends it. */
+/** The size and digest that the sender of a snapshot announced. */
 export type ExpectedContent = Pick<SnapshotMeta, 'size' | 'digest'>;
 
-/** Before more is written than was ever promised. @throws SnapshotMismatch. */
+/**
+ * Checks, before each chunk is written, that a snapshot does not exceed its announced size.
+ *
+ * @throws SnapshotMismatch
+ */
 export function refuseLongerContent(size: number, expected: ExpectedContent | undefined): void {
   if (expected === undefined || size <= expected.size) return;
-  throw new SnapshotMismatch(`the snapshot has more than the ${expected.size} bytes that were expected`);
+  throw new SnapshotMismatch(`the snapshot is longer than the expected ${expected.size} bytes`);
 }
 
-/** Once the whole is there. @throws SnapshotMismatch. */
+/**
+ * Checks a completely received snapshot against its announced size and digest.
+ *
+ * @throws SnapshotMismatch
+ */
 export function refuseOtherContent(found: ExpectedContent, expected: ExpectedContent | undefined): void {
   if (expected === undefined) return;
   if (found.size !== expected.size) {

@@ -1,5 +1,6 @@
 /**
- * Durable logs: what a RaftNode is opened with, and the contract for writing another (docs/storage.md).
+ * The storages with which a `RaftNode` is opened, and the contract for implementing a custom one
+ * (docs/storage.md).
  *
  * @module kontiki/storage
  */

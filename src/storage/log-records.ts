@@ -2,27 +2,34 @@ import type { ClusterId, GroupId, Incarnation } from '../raft/identity.ts';
 import type { Index } from '../raft/log/entry.ts';
 import type { LogStorage, SnapshotMeta, SnapshotStorage, StorageInstance } from './contract.ts';
 
-/** A log among the others, which no group of a user may be named like. */
+/** The name of the internal log that holds the group registry. No user group may have this name. */
 export const REGISTRY: GroupId = 'kontiki.groups';
 
 const NAME_MAX = 64;
 const READ_BYTES = 1024 * 1024;
 
-/** One log of a storage that several groups share, and who its replica is. A group has one that is `live`, and none of the others is ever used again. */
+/**
+ * A registry record for one log of a shared storage: its group and the identity of its replica. A group has
+ * at most one `live` log, and its other logs are never used again.
+ */
 export interface LogRecord {
-  /** Its name in the storage. */
+  /** The name of the log in the storage. */
   readonly log: GroupId;
   readonly group: GroupId;
-  /** `aside`: its promises are lost, and all of it is kept. `gone`: nobody needs it. `cleared`: and next to nothing is left of it. */
+  /**
+   * The state of the log. `live`: in use. `aside`: quarantined after its vote or compaction point was lost,
+   * with all data kept. `gone`: no longer needed. `cleared`: no longer needed, and almost all its data is
+   * deleted.
+   */
   readonly use: 'live' | 'aside' | 'gone' | 'cleared';
-  /** null: the storage's own. */
+  /** The incarnation of the log's replica, or null if it uses the storage's own. */
   readonly incarnation: Incarnation | null;
   readonly clusterId: ClusterId | null;
-  /** It began in the place of one that is `aside`: of which, and why. */
+  /** Present if this log replaced a quarantined one: the name of that log, and the reason. */
   readonly putAside?: { readonly log: GroupId; readonly why: string };
 }
 
-/** Of one log the latest record counts. */
+/** The registry records of a shared storage. A later record for a log replaces the earlier one. */
 export class LogRecords {
   readonly #records = new Map<GroupId, LogRecord>();
   readonly #live = new Map<GroupId, LogRecord>();
@@ -40,7 +47,7 @@ export class LogRecords {
     }
   }
 
-  /** That of the log which a group uses; null when it never used any, or was removed. */
+  /** Returns the record of a group's live log, or null if the group never had one or was removed. */
   find(group: GroupId): LogRecord | null {
     return this.#live.get(group) ?? null;
   }
@@ -49,7 +56,11 @@ export class LogRecords {
     return this.#records.get(log) ?? null;
   }
 
-  /** A name that no log ever had. @param unnoted - those that may be there without a record. */
+  /**
+   * Returns a log name for the group that has never been used.
+   *
+   * @param unregistered - The names of logs that may exist without a record.
+   */
   freeName(group: GroupId, unnoted: ReadonlySet<GroupId>): GroupId {
     for (let life = 2; ; life += 1) {
       const ending = `.${life}`;
@@ -59,18 +70,18 @@ export class LogRecords {
   }
 }
 
-/** As one entry, or a snapshot, holds them. */
+/** Parses the registry records in one log entry or snapshot. */
 export function parseRecords(bytes: Uint8Array): readonly LogRecord[] {
   return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString());
 }
 
-/** The registry of a storage, opened. Of one that is damaged, what can be read. */
+/** The opened group registry of a storage. If it is damaged, `records` holds the readable part. */
 export interface OpenedRegistry {
   readonly records: LogRecords;
   readonly log: LogStorage;
   readonly snapshots: SnapshotStorage;
   readonly snapshot: SnapshotMeta | null;
-  /** The first entry that no snapshot holds. */
+  /** The index of the first entry that is not included in a snapshot. */
   readonly first: Index;
 }
 

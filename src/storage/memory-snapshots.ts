@@ -11,9 +11,9 @@ interface KeptSnapshot {
   readonly content: Uint8Array;
 }
 
-/** The snapshots of one group of a memory storage; they outlive a closed instance. */
+/** The snapshots of one group in a memory storage. They outlive the storage instance that wrote them. */
 export class MemorySnapshots {
-  /** By index and term; one of each. */
+  /** The retained snapshots, sorted by index and term, with at most one per position. */
   #kept: KeptSnapshot[] = [];
 
   #floor: Index = 0;
@@ -25,7 +25,10 @@ export class MemorySnapshots {
     this.#thin();
   }
 
-  /** As one instance sees them; `failure` tells why it may not any more. */
+  /**
+   * Returns the `SnapshotStorage` for one storage instance. `failure` returns an error once that instance has
+   * failed or is closed.
+   */
   door(failure: () => StorageFailed | null): SnapshotStorage {
     const refuseAfterFailure = (): void => {
       const failed = failure();
@@ -41,13 +44,14 @@ export class MemorySnapshots {
         const { offset, length } = rangeWithin(range, meta.size);
         if (!this.#isHeld(meta)) this.#lastRead = meta;
         const kept = this.#kept.find((one) => sameSnapshot(one.meta, meta));
-        if (kept === undefined) throw new SnapshotMismatch(`no snapshot ${meta.digest} is kept`);
+        if (kept === undefined)
+          throw new SnapshotMismatch(`the snapshot with digest ${meta.digest} is no longer retained`);
         return kept.content.slice(offset, offset + length);
       },
       hold: async (meta) => {
         refuseAfterFailure();
         if (!this.#kept.some((one) => sameSnapshot(one.meta, meta))) {
-          throw new SnapshotMismatch(`no snapshot ${meta.digest} is kept`);
+          throw new SnapshotMismatch(`the snapshot with digest ${meta.digest} is no longer retained`);
         }
         const hold = { meta };
         this.#held.add(hold);
@@ -89,7 +93,10 @@ export class MemorySnapshots {
     this.#thin();
   }
 
-  /** As files do: the newest stays, the oldest that the floor did not pass, the one read last, and those held. */
+  /**
+   * Applies the same retention as the file storage: keeps the newest snapshot, the oldest at or above the
+   * compaction point, the one read most recently, and any that are held.
+   */
   #thin(): void {
     const newest = this.#kept.at(-1);
     if (newest === undefined || newest.meta.index < this.#floor) return;

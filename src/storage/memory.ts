@@ -23,7 +23,7 @@ import { MemorySnapshots } from './memory-snapshots.ts';
 import { refuseBadName } from './names.ts';
 import { mistakeIn } from './write-mistake.ts';
 
-/** What outlives a closed instance. */
+/** The data of a memory storage, which outlives each instance. */
 interface Kept {
   identity: StorageIdentity | null;
   readonly groups: Map<GroupId, Group>;
@@ -33,15 +33,15 @@ interface Kept {
 interface Group {
   hardState: HardState;
   floor: LogFloor;
-  /** Those after the floor. */
+  /** The entries after the compaction point. */
   entries: Entry[];
   readonly snapshots: MemorySnapshots;
 }
 
 /**
- * A storage without a disk, for tests and examples: what it holds survives a reopened node of this
- * process, and nothing more. It keeps the contract otherwise: one opener at a time, boots that grow,
- * ordered atomic writes.
+ * Creates an in-memory storage for tests and examples. Its data survives reopening a node within the same
+ * process, but not the process itself. Otherwise it follows the storage contract: one open instance at a
+ * time, increasing boot numbers, and ordered atomic writes.
  */
 export function memoryStorage(doors: { readonly random?: Random } = {}): Storage {
   const random = doors.random ?? nodeRandom();
@@ -50,9 +50,12 @@ export function memoryStorage(doors: { readonly random?: Random } = {}): Storage
     async open(request: StorageOpenRequest): Promise<StorageInstance> {
       refuseBadName('id', request.id);
       if (kept.open)
-        throw new StorageRefused('in-use', 'this memory storage is open already; close that one first');
+        throw new StorageRefused(
+          'in-use',
+          'this memory storage is already open; close the open instance first',
+        );
       kept.identity = identityFor(request, kept.identity, random);
-      // It was created just now, or emptied.
+      // Boot number 1 means that the storage was just created or wiped.
       if (kept.identity.boot === 1) kept.groups.clear();
       kept.open = true;
       return new MemoryInstance(kept, kept.identity);
@@ -86,7 +89,7 @@ function identityFor(
 }
 
 class MemoryInstance implements StorageInstance {
-  /** It does nothing by itself. */
+  /** Never resolves, because a memory storage does no background work. */
   readonly failed = new Promise<never>(() => {});
   readonly #kept: Kept;
   #identity: StorageIdentity;
@@ -126,7 +129,7 @@ class MemoryInstance implements StorageInstance {
   async openLog(name: GroupId): Promise<LogStorage> {
     if (this.#failure !== null) throw this.#failure;
     refuseBadName('group', name);
-    if (this.#opened.has(name)) throw new Error(`the log of group ${name} is open already`);
+    if (this.#opened.has(name)) throw new Error(`the log of group ${name} is already open`);
     this.#opened.add(name);
     if (this.#closed.delete(name)) {
       this.#identity = { ...this.#identity, boot: this.#identity.boot + 1 };
@@ -136,7 +139,7 @@ class MemoryInstance implements StorageInstance {
   }
 
   async closeLog(name: GroupId): Promise<void> {
-    // Whatever was handed over before has ended by then.
+    // Writes submitted earlier complete within one microtask.
     await Promise.resolve();
     if (this.#opened.delete(name)) this.#closed.add(name);
   }
@@ -150,14 +153,14 @@ class MemoryInstance implements StorageInstance {
     return { ...this.#counts, syncLatency: this.#syncLatency.value() };
   }
 
-  /** Once: another instance may have opened the storage by the time this one is closed again. */
+  /** Closes only once, because another instance may have opened the storage by the time of a second call. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
   async #close(): Promise<void> {
-    // What was handed over resolves first: it takes one microtask each.
+    // Let the pending writes resolve first. Each takes one microtask.
     while (this.#counts.pendingWrites > 0) await Promise.resolve();
     this.fail('it is closed');
     this.#kept.open = false;
@@ -182,7 +185,7 @@ class MemoryInstance implements StorageInstance {
     return this.#failure;
   }
 
-  /** Runs one write later in this turn, in order. */
+  /** Applies one write in a microtask, in call order. */
   async later(bytes: number, apply: () => void): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     this.#counts.pendingWrites += 1;
@@ -193,7 +196,7 @@ class MemoryInstance implements StorageInstance {
     this.#counts.writes += 1;
     this.#counts.blocks += 1;
     this.#counts.syncs += 1;
-    // There is no disk to wait for.
+    // There is no disk, so the sync latency is zero.
     this.#syncLatency.observe(0);
     this.#counts.bytesWritten += bytes;
     this.#counts.rawBytes += bytes;
@@ -242,7 +245,7 @@ class MemoryLog implements LogStorage {
     return termAt(this.#group, index);
   }
 
-  /** Memory is never damaged. */
+  /** Does nothing, because a log in memory never has holes. */
   async repair(): Promise<null> {
     return null;
   }
@@ -268,7 +271,10 @@ function termAt({ floor, entries }: Group, index: Index): Term | null {
   return index === floor.index ? floor.term : (entries[index - floor.index - 1]?.term ?? null);
 }
 
-/** Same term at its index: what follows stays. Another term, or beyond the end: the log begins anew. */
+/**
+ * Compacts the log up to `floor`. Later entries are kept if the log has the floor's term at that index;
+ * otherwise the log becomes empty.
+ */
 function moveFloor(group: Group, floor: LogFloor): void {
   const agrees = termAt(group, floor.index) === floor.term;
   group.entries = agrees ? group.entries.slice(floor.index - group.floor.index) : [];

@@ -4,7 +4,8 @@ import { StorageRefused } from './errors.ts';
 const pattern = /^[A-Za-z0-9._-]{1,64}$/;
 
 /**
- * Names become parts of file names and keys, so none may lead out of its directory.
+ * Validates a replica id or group name. Names become part of file names and keys, so they must not be able to
+ * escape the directory.
  *
  * @throws StorageRefused (`wrong-options`).
  */

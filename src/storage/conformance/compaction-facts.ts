@@ -11,9 +11,9 @@ const floorAt = (index: Index, term: Term): LogFloor => ({
   configuration,
 });
 
-/** A snapshot takes the place of the log's beginning. */
+/** Conformance cases for log compaction, in which a snapshot replaces the entries up to the floor. */
 export function compactionFacts(inPlace: InPlace): void {
-  inPlace('forgets what lies below a floor, and goes on behind it', async (place) => {
+  inPlace('drops entries up to the compaction point and keeps appending after it', async (place) => {
     const writer = new Writer(await (await place.open()).openLog('a'));
     await writer.write({ ...termOf(2), entries: [...commands(1, 4, 1), ...commands(5, 8, 2)] });
     await writer.write({ floor: floorAt(6, 2) });
@@ -31,40 +31,43 @@ export function compactionFacts(inPlace: InPlace): void {
     sameEntries(await contentOf(third, 11), commands(11, 11, 3));
   });
 
-  inPlace('tells entries that are compacted while they are read as gone, and stays well', async (place) => {
-    const writer = new Writer(await (await place.open()).openLog('a'));
-    await writer.write(termOf(1));
-    let from = 1;
-    for (let last = 20; last <= 80; last += 20) {
-      for (let index = last - 19; index <= last; index += 1) {
-        await writer.write({ entries: commands(index, index, 1) });
-      }
-      const floored = writer.write({ floor: floorAt(last - 5, 1) });
-      const reads = Array.from({ length: 20 }, async (_, step) => {
-        for (let turn = 0; turn < step; turn += 1) await Promise.resolve();
-        const range = { from: from + step, to: last, bytesMax: 1e6 };
-        try {
-          const found = await writer.log.read(range);
-          sameEntries(found, commands(range.from, found.at(-1)?.index ?? 0, 1));
-        } catch (error) {
-          if (!(error instanceof EntriesGone)) throw error;
+  inPlace(
+    'rejects reads of concurrently compacted entries with EntriesGone and stays usable',
+    async (place) => {
+      const writer = new Writer(await (await place.open()).openLog('a'));
+      await writer.write(termOf(1));
+      let from = 1;
+      for (let last = 20; last <= 80; last += 20) {
+        for (let index = last - 19; index <= last; index += 1) {
+          await writer.write({ entries: commands(index, index, 1) });
         }
-      });
-      await Promise.all([floored, ...reads]);
-      await rejects(writer.log.read({ from: last - 5, to: last, bytesMax: 100 }), EntriesGone);
-      sameEntries(
-        await writer.log.read({ from: last - 4, to: last, bytesMax: 1e6 }),
-        commands(last - 4, last, 1),
-      );
-      from = last - 4;
-    }
-  });
+        const floored = writer.write({ floor: floorAt(last - 5, 1) });
+        const reads = Array.from({ length: 20 }, async (_, step) => {
+          for (let turn = 0; turn < step; turn += 1) await Promise.resolve();
+          const range = { from: from + step, to: last, bytesMax: 1e6 };
+          try {
+            const found = await writer.log.read(range);
+            sameEntries(found, commands(range.from, found.at(-1)?.index ?? 0, 1));
+          } catch (error) {
+            if (!(error instanceof EntriesGone)) throw error;
+          }
+        });
+        await Promise.all([floored, ...reads]);
+        await rejects(writer.log.read({ from: last - 5, to: last, bytesMax: 100 }), EntriesGone);
+        sameEntries(
+          await writer.log.read({ from: last - 4, to: last, bytesMax: 1e6 }),
+          commands(last - 4, last, 1),
+        );
+        from = last - 4;
+      }
+    },
+  );
 
   for (const [what, floor] of [
-    ['lies ahead of the log', floorAt(20, 3)],
-    ['has another term than the log there', floorAt(5, 3)],
+    ['lies beyond the end of the log', floorAt(20, 3)],
+    ['has a different term than the entry at its index', floorAt(5, 3)],
   ] as const) {
-    inPlace(`begins anew at a floor that ${what}`, async (place) => {
+    inPlace(`discards the whole log when the compaction point ${what}`, async (place) => {
       const writer = new Writer(await (await place.open()).openLog('a'));
       await writer.write({ ...termOf(3), entries: commands(1, 9, 1) });
       await writer.write({ floor });
@@ -76,7 +79,7 @@ export function compactionFacts(inPlace: InPlace): void {
     });
   }
 
-  inPlace('may be left empty by a floor, and keeps its end', async (place) => {
+  inPlace('keeps its last index when compaction removes every entry', async (place) => {
     const writer = new Writer(await (await place.open()).openLog('a'));
     await writer.write({ ...termOf(1), entries: commands(1, 3, 1) });
     await writer.write({ floor: floorAt(3, 1) });

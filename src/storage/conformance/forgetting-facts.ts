@@ -6,7 +6,7 @@ import { bytesOf, commands, configuration, contentOf, sameEntries, termOf, Write
 
 const groups = ['a', 'b', '.'];
 
-/** Log, floor and snapshot of several groups, and a cluster. */
+/** Adopts a cluster id, and writes a log, a compaction point and a snapshot for each of several groups. */
 async function fill(place: Place): Promise<StorageIdentity> {
   const instance = await place.open();
   await instance.adoptCluster('00000000000000aa');
@@ -19,15 +19,15 @@ async function fill(place: Place): Promise<StorageIdentity> {
   return instance.identity;
 }
 
-/** A storage whose incarnation the cluster does not take any more begins anew, and no other does. */
+/** Conformance cases for the `forget` option, which wipes a storage only if it has the given incarnation. */
 export function forgettingFacts(inPlace: InPlace): void {
-  inPlace('that tells its groups leaves out none that would be forgotten', async (place) => {
+  inPlace('lists every group that has data, if it implements `groups`', async (place) => {
     await fill(place);
     const told = (await place.reopen()).groups;
     if (told !== undefined) deepStrictEqual(told.toSorted(), groups.toSorted());
   });
 
-  inPlace('that is to be forgotten is emptied, and is another from then on', async (place) => {
+  inPlace('is wiped and gets a new incarnation when `forget` names its incarnation', async (place) => {
     const old = await fill(place);
     const instance = await place.reopen({ forget: old.incarnation });
     const { identity } = instance;
@@ -50,7 +50,7 @@ export function forgettingFacts(inPlace: InPlace): void {
     }
     await instance.adoptCluster('00000000000000bb');
 
-    // What was meant for the old one does not touch the new one.
+    // Passing the old incarnation to `forget` again must not wipe the new storage.
     const again = await place.reopen({ forget: old.incarnation });
     deepStrictEqual(again.identity, { ...identity, boot: 2, clusterId: '00000000000000bb' });
     for (const group of groups) {
@@ -61,7 +61,7 @@ export function forgettingFacts(inPlace: InPlace): void {
     }
   });
 
-  inPlace('of another incarnation than that to be forgotten stays as it is', async (place) => {
+  inPlace('keeps its data when `forget` names a different incarnation', async (place) => {
     const old = await fill(place);
     const instance = await place.reopen({ forget: '0000000000000000' });
     deepStrictEqual(instance.identity, { ...old, boot: 2 });
@@ -69,7 +69,7 @@ export function forgettingFacts(inPlace: InPlace): void {
     sameEntries(await contentOf(log, log.recovered.lastIndex), commands(4, 6, 2));
   });
 
-  inPlace('may be forgotten before it was ever used, and before it exists', async (place) => {
+  inPlace('accepts `forget` before it exists and before it holds any data', async (place) => {
     const first = (await place.open({ forget: '0000000000000000' })).identity;
     deepStrictEqual([first.boot, first.clusterId], [1, null]);
     const second = (await place.reopen({ forget: first.incarnation })).identity;
@@ -78,13 +78,16 @@ export function forgettingFacts(inPlace: InPlace): void {
     deepStrictEqual((await place.reopen()).identity, { ...second, boot: 2 });
   });
 
-  inPlace('of another replica or cluster is refused, not forgotten', async (place) => {
-    const old = await fill(place);
-    await (await place.reopen()).close();
-    const forget = old.incarnation;
-    const isRefused = (error: unknown): boolean => error instanceof StorageRefused;
-    await rejects(place.storage().open({ id: 'n2', forget }), isRefused);
-    await rejects(place.storage().open({ id: 'n1', forget, clusterId: '00000000000000bb' }), isRefused);
-    deepStrictEqual((await place.open()).identity, { ...old, boot: 3 });
-  });
+  inPlace(
+    'refuses to open for another replica or cluster, and is not wiped by their `forget`',
+    async (place) => {
+      const old = await fill(place);
+      await (await place.reopen()).close();
+      const forget = old.incarnation;
+      const isRefused = (error: unknown): boolean => error instanceof StorageRefused;
+      await rejects(place.storage().open({ id: 'n2', forget }), isRefused);
+      await rejects(place.storage().open({ id: 'n1', forget, clusterId: '00000000000000bb' }), isRefused);
+      deepStrictEqual((await place.open()).identity, { ...old, boot: 3 });
+    },
+  );
 }

@@ -5,9 +5,9 @@ import { EntriesGone, StorageFailed } from '../errors.ts';
 import type { InPlace } from './place.ts';
 import { command, commands, configuration, contentOf, sameEntries, termOf, Writer } from './requests.ts';
 
-/** What is written is found, as it was, in the same instance and in the next. */
+/** Conformance cases for the log: written data reads back unchanged, before and after reopening. */
 export function logFacts(inPlace: InPlace): void {
-  inPlace('gives back every kind of entry', async (place) => {
+  inPlace('reads back every kind of entry', async (place) => {
     const entries: Entry[] = [
       { kind: 'configuration', index: 1, term: 1, clusterId: '00000000000000aa', configuration },
       { kind: 'noop', index: 2, term: 1 },
@@ -36,7 +36,7 @@ export function logFacts(inPlace: InPlace): void {
     deepStrictEqual(again.recovered.configurations, [entries[0], entries[5]]);
   });
 
-  inPlace('keeps term and vote, alone and with entries', async (place) => {
+  inPlace('persists term and vote, written alone or together with entries', async (place) => {
     const writer = new Writer(await (await place.open()).openLog('a'));
     const votedFor = { id: 'n2', incarnation: '0123456789abcdef' };
     await writer.write({ hardState: { term: 3, votedFor } });
@@ -49,37 +49,43 @@ export function logFacts(inPlace: InPlace): void {
     sameEntries(await contentOf(third, 2), commands(1, 2, 7));
   });
 
-  inPlace('keeps what the hard state says is missing, until one says nothing of it', async (place) => {
-    const states = [
-      { term: 3, votedFor: null, missing: { term: 3, index: 17 } },
-      { term: 4, votedFor: null, missing: { term: 4, index: null } },
-      { term: 4, votedFor: null },
-    ];
-    for (const hardState of states) {
-      const writer = new Writer(await (await place.reopen()).openLog('a'));
-      await writer.write({ hardState });
-      await writer.write({ entries: [command(writer.log.recovered.lastIndex + 1, hardState.term)] });
-      for (let opening = 0; opening < 2; opening += 1) {
-        const { recovered } = await (await place.reopen()).openLog('a');
-        deepStrictEqual(recovered.hardState, hardState);
-        strictEqual(recovered.damage, null);
+  inPlace(
+    'persists the `missing` field of the hard state until a hard state without it is written',
+    async (place) => {
+      const states = [
+        { term: 3, votedFor: null, missing: { term: 3, index: 17 } },
+        { term: 4, votedFor: null, missing: { term: 4, index: null } },
+        { term: 4, votedFor: null },
+      ];
+      for (const hardState of states) {
+        const writer = new Writer(await (await place.reopen()).openLog('a'));
+        await writer.write({ hardState });
+        await writer.write({ entries: [command(writer.log.recovered.lastIndex + 1, hardState.term)] });
+        for (let opening = 0; opening < 2; opening += 1) {
+          const { recovered } = await (await place.reopen()).openLog('a');
+          deepStrictEqual(recovered.hardState, hardState);
+          strictEqual(recovered.damage, null);
+        }
       }
-    }
-  });
+    },
+  );
 
-  inPlace('tells the terms of durable entries and of the floor, and of no others', async (place) => {
-    const writer = new Writer(await (await place.open()).openLog('a'));
-    strictEqual(writer.log.termAt(0), 0);
-    await writer.write({ ...termOf(5), entries: [...commands(1, 4, 1), ...commands(5, 7, 3)] });
-    await writer.write({ floor: { index: 2, term: 1, configuration } });
-    await writer.write({ cutFrom: 7, entries: commands(7, 8, 5) });
-    const terms = [null, 1, 1, 1, 3, 3, 5, 5, null];
-    const told = (log: Writer['log']) => terms.map((_, i) => log.termAt(i + 1));
-    deepStrictEqual(told(writer.log), terms);
-    deepStrictEqual(told(await (await place.reopen()).openLog('a')), terms);
-  });
+  inPlace(
+    '`termAt` returns the terms of durable entries and of the compaction point, and null otherwise',
+    async (place) => {
+      const writer = new Writer(await (await place.open()).openLog('a'));
+      strictEqual(writer.log.termAt(0), 0);
+      await writer.write({ ...termOf(5), entries: [...commands(1, 4, 1), ...commands(5, 7, 3)] });
+      await writer.write({ floor: { index: 2, term: 1, configuration } });
+      await writer.write({ cutFrom: 7, entries: commands(7, 8, 5) });
+      const terms = [null, 1, 1, 1, 3, 3, 5, 5, null];
+      const told = (log: Writer['log']) => terms.map((_, i) => log.termAt(i + 1));
+      deepStrictEqual(told(writer.log), terms);
+      deepStrictEqual(told(await (await place.reopen()).openLog('a')), terms);
+    },
+  );
 
-  inPlace('has nothing to repair while no entry is missing', async (place) => {
+  inPlace('ignores `repair` while no entry is missing', async (place) => {
     const writer = new Writer(await (await place.open()).openLog('a'));
     strictEqual(await writer.log.repair(commands(1, 2, 1)), null);
     await writer.write({ ...termOf(1), entries: commands(1, 3, 1) });
@@ -92,7 +98,7 @@ export function logFacts(inPlace: InPlace): void {
     sameEntries(await contentOf(again.log, 4), commands(1, 4, 1));
   });
 
-  inPlace('cuts, alone and with other entries in place of those cut', async (place) => {
+  inPlace('truncates the log, with or without appending replacement entries', async (place) => {
     const writer = new Writer(await (await place.open()).openLog('a'));
     const sizes = async (to: number, expected: readonly Entry[]): Promise<void> => {
       sameEntries(await contentOf(writer.log, to), expected);
@@ -112,7 +118,7 @@ export function logFacts(inPlace: InPlace): void {
     deepStrictEqual([empty.lastIndex, empty.runs], [0, []]);
   });
 
-  inPlace('acknowledges in order, with many writes and cuts under way', async (place) => {
+  inPlace('resolves writes in call order while many appends and truncations are in flight', async (place) => {
     const writer = new Writer(await (await place.open()).openLog('a'));
     const order: number[] = [];
     const writes: Promise<void>[] = [];
@@ -137,7 +143,7 @@ export function logFacts(inPlace: InPlace): void {
     sameEntries(await contentOf(await (await place.reopen()).openLog('a'), 14), expected);
   });
 
-  inPlace('reads from anywhere to anywhere, up to a bound in bytes, and never nothing', async (place) => {
+  inPlace('reads any range up to a byte limit, and always returns at least one entry', async (place) => {
     const writer = new Writer(await (await place.open()).openLog('a'));
     await writer.write(termOf(1));
     for (let index = 1; index <= 12; index += 3)
@@ -151,11 +157,11 @@ export function logFacts(inPlace: InPlace): void {
     sameEntries(await writer.log.read({ from: 2, to: 9, bytesMax: 3 * each }), commands(2, 4, 1));
     sameEntries(await writer.log.read({ from: 2, to: 9, bytesMax: 0 }), commands(2, 2, 1));
     await rejects(writer.log.read({ from: 13, to: 13, bytesMax: 100 }), EntriesGone);
-    // Asking in vain is no failure of the storage.
+    // A read that rejects with EntriesGone must not fail the storage.
     await writer.write({ entries: commands(13, 13, 1) });
   });
 
-  inPlace('reads what is durable while more is being written', async (place) => {
+  inPlace('reads durable entries while more are being written', async (place) => {
     const writer = new Writer(await (await place.open()).openLog('a'));
     await writer.write({ ...termOf(1), entries: commands(1, 5, 1) });
     const writes = [6, 7, 8].map((index) => writer.write({ entries: commands(index, index, 1) }));
@@ -164,7 +170,7 @@ export function logFacts(inPlace: InPlace): void {
     sameEntries(await contentOf(writer.log, 8), commands(1, 8, 1));
   });
 
-  inPlace('keeps the logs of groups apart', async (place) => {
+  inPlace('keeps the logs of different groups separate', async (place) => {
     const groups = ['a', 'b', '.', '..', 'A', 'x'.repeat(64)];
     const instance = await place.open();
     const writers: Writer[] = [];
@@ -182,7 +188,7 @@ export function logFacts(inPlace: InPlace): void {
     }
   });
 
-  inPlace('rejects a write that does not fit, and everything after it', async (place) => {
+  inPlace('rejects an invalid write, and every later write of any group', async (place) => {
     const instance = await place.open();
     const writer = new Writer(await instance.openLog('a'));
     const other = new Writer(await instance.openLog('b'));
@@ -195,18 +201,21 @@ export function logFacts(inPlace: InPlace): void {
   });
 
   for (const [what, change] of [
-    ['a gap', { entries: commands(7, 7, 2) }],
-    ['an entry that is there already', { entries: commands(5, 5, 2) }],
-    ['a cut behind the end', { cutFrom: 7 }],
-    ['a cut into the floor', { cutFrom: 2 }],
-    ['an older term than the entry before', { entries: commands(6, 6, 1) }],
-    ['a term ahead of the hard state', { entries: commands(6, 6, 3) }],
-    ['a hard state that goes back', termOf(1)],
-    ['a floor that goes back', { floor: { index: 1, term: 1, configuration } }],
-    ['another term for its floor', { floor: { index: 2, term: 2, configuration } }],
-    ['a floor of a term ahead of the hard state', { floor: { index: 9, term: 3, configuration } }],
+    ['leaves a gap in the log', { entries: commands(7, 7, 2) }],
+    ['appends at an index that is already taken', { entries: commands(5, 5, 2) }],
+    ['truncates beyond the end of the log', { cutFrom: 7 }],
+    ['truncates at the compaction point', { cutFrom: 2 }],
+    ['appends an entry with a lower term than the previous entry', { entries: commands(6, 6, 1) }],
+    ['appends an entry with a higher term than the hard state', { entries: commands(6, 6, 3) }],
+    ['lowers the term of the hard state', termOf(1)],
+    ['moves the compaction point backwards', { floor: { index: 1, term: 1, configuration } }],
+    ['changes the term of the current compaction point', { floor: { index: 2, term: 2, configuration } }],
+    [
+      'sets a compaction point with a higher term than the hard state',
+      { floor: { index: 9, term: 3, configuration } },
+    ],
   ] as const) {
-    inPlace(`is not led into ${what}: it fails, and holds what it held`, async (place) => {
+    inPlace(`fails, and keeps its data, on a write that ${what}`, async (place) => {
       const writer = new Writer(await (await place.open()).openLog('a'));
       await writer.write({ ...termOf(2), entries: [...commands(1, 3, 1), ...commands(4, 5, 2)] });
       await writer.write({ floor: { index: 2, term: 1, configuration } });
@@ -222,7 +231,7 @@ export function logFacts(inPlace: InPlace): void {
     });
   }
 
-  inPlace('counts what it did', async (place) => {
+  inPlace('counts writes, syncs, blocks and bytes in `stats`', async (place) => {
     const instance = await place.open();
     const before = instance.stats();
     const writer = new Writer(await instance.openLog('a'));

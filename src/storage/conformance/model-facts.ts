@@ -6,24 +6,30 @@ import { type Change, command, contentOf, sameEntries, Writer } from './requests
 const ROUNDS = 4;
 const WRITES = 30;
 
-/** Many random writes, several under way, against the simplest model of a log: a list. */
+/**
+ * Model-based cases: applies random writes, several in flight at once, and compares the log with a plain
+ * array.
+ */
 export function modelFacts(inPlace: InPlace): void {
   for (const seed of [1, 2]) {
-    inPlace(`agrees with a list over many openings (random writes, seed ${seed})`, async (place) => {
-      const random = generator(seed);
-      const model = new Model(random);
-      for (let round = 0; round < ROUNDS; round += 1) {
-        const writer = new Writer(await (await place.reopen()).openLog('a'));
-        await agree(writer, model);
-        const writes: Promise<void>[] = [];
-        for (let i = 0; i < WRITES; i += 1) {
-          writes.push(writer.write(model.next()));
-          if (random(4) === 0) await Promise.all(writes.splice(0));
+    inPlace(
+      `matches an in-memory model across several reopenings (random writes, seed ${seed})`,
+      async (place) => {
+        const random = generator(seed);
+        const model = new Model(random);
+        for (let round = 0; round < ROUNDS; round += 1) {
+          const writer = new Writer(await (await place.reopen()).openLog('a'));
+          await agree(writer, model);
+          const writes: Promise<void>[] = [];
+          for (let i = 0; i < WRITES; i += 1) {
+            writes.push(writer.write(model.next()));
+            if (random(4) === 0) await Promise.all(writes.splice(0));
+          }
+          await Promise.all(writes);
         }
-        await Promise.all(writes);
-      }
-      await agree(new Writer(await (await place.reopen()).openLog('a')), model);
-    });
+        await agree(new Writer(await (await place.reopen()).openLog('a')), model);
+      },
+    );
   }
 }
 
@@ -45,7 +51,7 @@ class Model {
   readonly #random: (below: number) => number;
   term: Term = 0;
   floor: Index = 0;
-  /** Those after the floor. */
+  /** The entries after the compaction point. */
   entries: Entry[] = [];
 
   constructor(random: (below: number) => number) {
@@ -83,7 +89,7 @@ class Model {
   }
 }
 
-/** Park and Miller's; a suite that fails must fail the same way again. */
+/** A seeded Park-Miller random number generator, so that a failure is reproducible. */
 function generator(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {

@@ -6,9 +6,9 @@ import { commands, contentOf, sameEntries, termOf, Writer } from './requests.ts'
 const isRefused = (reason: string) => (error: unknown) =>
   error instanceof StorageRefused && error.reason === reason;
 
-/** Identity, boots, and who may open what. */
+/** Conformance cases for opening and closing: identity, boot numbers, and which callers are refused. */
 export function openingFacts(inPlace: InPlace): void {
-  inPlace('makes an incarnation once, and counts its boots', async (place) => {
+  inPlace('creates its incarnation once, and increments the boot number on every open', async (place) => {
     const first = (await place.open()).identity;
     match(first.incarnation, /^[0-9a-f]{16}$/);
     deepStrictEqual([first.id, first.boot, first.clusterId], ['n1', 1, null]);
@@ -16,7 +16,7 @@ export function openingFacts(inPlace: InPlace): void {
     deepStrictEqual((await place.reopen()).identity, { ...first, boot: 3 });
   });
 
-  inPlace('keeps the cluster that it adopted, and adopts no other', async (place) => {
+  inPlace('persists the adopted cluster id and refuses to adopt a different one', async (place) => {
     const instance = await place.open();
     await instance.adoptCluster('00000000000000aa');
     strictEqual(instance.identity.clusterId, '00000000000000aa');
@@ -25,7 +25,7 @@ export function openingFacts(inPlace: InPlace): void {
     strictEqual((await place.reopen()).identity.clusterId, '00000000000000aa');
   });
 
-  inPlace('refuses another replica, another cluster and a second opener', async (place) => {
+  inPlace('refuses another replica, another cluster and a second concurrent open', async (place) => {
     const instance = await place.open();
     await rejects(place.storage().open({ id: 'n1' }), isRefused('in-use'));
     await instance.adoptCluster('00000000000000aa');
@@ -37,17 +37,20 @@ export function openingFacts(inPlace: InPlace): void {
     await same.close();
   });
 
-  inPlace('is not taken from a later opener by closing an earlier instance again', async (place) => {
-    const first = await place.open();
-    await first.close();
-    const second = await place.open();
-    await first.close();
-    await rejects(place.storage().open({ id: 'n1' }), isRefused('in-use'));
-    const writer = new Writer(await second.openLog('a'));
-    await writer.write(termOf(1));
-  });
+  inPlace(
+    'stays locked by the current instance when an earlier instance is closed a second time',
+    async (place) => {
+      const first = await place.open();
+      await first.close();
+      const second = await place.open();
+      await first.close();
+      await rejects(place.storage().open({ id: 'n1' }), isRefused('in-use'));
+      const writer = new Writer(await second.openLog('a'));
+      await writer.write(termOf(1));
+    },
+  );
 
-  inPlace('refuses names that are none', async (place) => {
+  inPlace('refuses invalid replica ids and group names', async (place) => {
     for (const name of ['', 'a/b', '../a', 'ä', 'x'.repeat(65)]) {
       await rejects(place.storage().open({ id: name }), isRefused('wrong-options'));
     }
@@ -58,7 +61,7 @@ export function openingFacts(inPlace: InPlace): void {
     }
   });
 
-  inPlace('opens a log that was never written as empty, and each log once', async (place) => {
+  inPlace('opens a new log as empty, and refuses to open the same log twice', async (place) => {
     const instance = await place.open();
     const { recovered } = await instance.openLog('a');
     deepStrictEqual(recovered, {
@@ -72,7 +75,7 @@ export function openingFacts(inPlace: InPlace): void {
     await rejects(instance.openLog('a'));
   });
 
-  inPlace('opens a log that is used no more again, as a later boot, if it can', async (place) => {
+  inPlace('reopens a closed log under a higher boot number, if it implements `closeLog`', async (place) => {
     const instance = await place.open();
     if (instance.closeLog === undefined) return;
     const writer = new Writer(await instance.openLog('a'));
@@ -91,23 +94,26 @@ export function openingFacts(inPlace: InPlace): void {
     strictEqual((await place.reopen()).identity.boot, 3);
   });
 
-  inPlace('finishes what it was given before it closes, and takes nothing after', async (place) => {
-    const instance = await place.open();
-    const writer = new Writer(await instance.openLog('a'));
-    const written: number[] = [];
-    const writes = [writer.write(termOf(1))];
-    for (let index = 1; index <= 20; index += 1) {
-      const write = writer.write({ entries: commands(index, index, 1) });
-      writes.push(write.then(() => void written.push(index)));
-    }
-    const closed = Promise.all([instance.close(), instance.close()]);
-    await Promise.allSettled(writes);
-    await closed;
-    await rejects(writer.write({ entries: [] }), StorageFailed);
-    const log = await (await place.reopen()).openLog('a');
-    const { lastIndex } = log.recovered;
-    const told = written.at(-1) ?? 0;
-    strictEqual(lastIndex >= told, true, `${lastIndex} entries, ${told} acknowledged`);
-    sameEntries(await contentOf(log, lastIndex), commands(1, lastIndex, 1));
-  });
+  inPlace(
+    'keeps acknowledged writes when closed with writes pending, and rejects writes afterwards',
+    async (place) => {
+      const instance = await place.open();
+      const writer = new Writer(await instance.openLog('a'));
+      const written: number[] = [];
+      const writes = [writer.write(termOf(1))];
+      for (let index = 1; index <= 20; index += 1) {
+        const write = writer.write({ entries: commands(index, index, 1) });
+        writes.push(write.then(() => void written.push(index)));
+      }
+      const closed = Promise.all([instance.close(), instance.close()]);
+      await Promise.allSettled(writes);
+      await closed;
+      await rejects(writer.write({ entries: [] }), StorageFailed);
+      const log = await (await place.reopen()).openLog('a');
+      const { lastIndex } = log.recovered;
+      const told = written.at(-1) ?? 0;
+      strictEqual(lastIndex >= told, true, `${lastIndex} entries, ${told} acknowledged`);
+      sameEntries(await contentOf(log, lastIndex), commands(1, lastIndex, 1));
+    },
+  );
 }

@@ -1,20 +1,20 @@
 import type { Storage, StorageInstance, StorageOpenRequest } from '../contract.ts';
 
-/** One place to keep data, empty at first. Each test makes one of its own. */
+/** A location for a storage's data, such as a temporary directory. Each test case gets a new, empty one. */
 export interface StorageFixture {
   /**
-   * A storage over that place. What an earlier one wrote and acknowledged is there; for a storage in
-   * memory this is the same object each time.
+   * Returns a storage over this fixture's data. It must see every write that an earlier storage of the
+   * fixture acknowledged. For an in-memory storage, return the same object each time.
    */
   storage(): Storage;
-  /** Removes the place. Every instance is closed by then. */
+  /** Deletes the fixture's data. All storage instances are closed before this is called. */
   dispose(): Promise<void>;
 }
 
-/** Runs one fact in a fresh place. */
+/** Registers one test case, which runs against a fresh fixture. */
 export type InPlace = (fact: string, body: (place: Place) => Promise<void>) => void;
 
-/** A fixture, and the instances opened in it. */
+/** The context of one test case: its fixture, and the storage instances opened on it. */
 export class Place {
   readonly #fixture: StorageFixture;
   readonly #opened: StorageInstance[] = [];
@@ -33,7 +33,7 @@ export class Place {
     return instance;
   }
 
-  /** Closes what is open, then opens it by a new instance. */
+  /** Closes all open instances, then opens a new one on the same data. */
   async reopen(request: Partial<StorageOpenRequest> = {}): Promise<StorageInstance> {
     await this.#closeAll();
     return this.open(request);

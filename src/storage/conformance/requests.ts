@@ -3,7 +3,7 @@ import type { Entry, Index, Term } from '../../raft/log/entry.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
 import type { LogStorage, SnapshotMeta, SnapshotStorage, WriteRequest } from '../contract.ts';
 
-/** One with a member in it, as a floor or a snapshot carries it. */
+/** A sample cluster configuration for the compaction points and snapshots that the cases write. */
 export const configuration: Configuration = {
   id: '1.1',
   voters: [{ id: 'n1', incarnation: '0123456789abcdef', address: 'host:1', metadata: { zone: 'a' } }],
@@ -12,10 +12,10 @@ export const configuration: Configuration = {
   retired: [{ id: 'n2', incarnation: '00000000000000bb' }],
 };
 
-/** A write, but for its id. */
+/** A write request without its `writeId`. */
 export type Change = Partial<Omit<WriteRequest, 'writeId'>>;
 
-/** One log and the ids of its writes. */
+/** Writes to one log, assigning consecutive write ids. */
 export class Writer {
   readonly log: LogStorage;
   #sequence = 0;
@@ -32,17 +32,17 @@ export class Writer {
 
 export const termOf = (term: Term): Change => ({ hardState: { term, votedFor: null } });
 
-/** A command whose payload tells its place, unless another is given. */
+/** Creates a command entry. The default payload spells out the entry's index and term. */
 export function command(index: Index, term: Term, payload?: Uint8Array): Entry {
   return { kind: 'command', index, term, payload: payload ?? Buffer.from(`${index} of term ${term}`) };
 }
 
-/** Commands `from` .. `to` inclusive. */
+/** Creates the command entries `from` .. `to` inclusive. */
 export function commands(from: Index, to: Index, term: Term): Entry[] {
   return Array.from({ length: to - from + 1 }, (_, i) => command(from + i, term));
 }
 
-/** Everything after the floor. */
+/** Reads all entries after the compaction point, up to `lastIndex`. */
 export async function contentOf(log: LogStorage, lastIndex: Index): Promise<Entry[]> {
   const entries: Entry[] = [];
   let from = log.recovered.floor.index + 1;
@@ -53,7 +53,7 @@ export async function contentOf(log: LogStorage, lastIndex: Index): Promise<Entr
   return entries;
 }
 
-/** The whole content of a snapshot. */
+/** Reads the complete content of a snapshot. */
 export async function bytesOf(snapshots: SnapshotStorage, meta: SnapshotMeta): Promise<Buffer> {
   const parts: Uint8Array[] = [];
   for (let offset = 0; offset < meta.size; offset += 1000) {
@@ -62,7 +62,10 @@ export async function bytesOf(snapshots: SnapshotStorage, meta: SnapshotMeta): P
   return Buffer.concat(parts);
 }
 
-/** Payloads may be of any subclass of Uint8Array. */
+/**
+ * Asserts that two entry lists are equal. Payloads are compared by content, so any `Uint8Array` subclass is
+ * accepted.
+ */
 export function sameEntries(found: readonly Entry[], expected: readonly Entry[]): void {
   const plain = (entry: Entry): unknown =>
     entry.kind === 'command' || entry.kind === 'session'

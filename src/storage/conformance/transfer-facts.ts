@@ -13,9 +13,12 @@ function contentOfText(text: string): { readonly size: number; readonly digest: 
   return { size: Buffer.byteLength(text), digest: digest.finish() };
 }
 
-/** Snapshots that come from a leader, and that go to a follower, while new ones are made. */
+/**
+ * Conformance cases for snapshots that are received from a leader, or sent to a follower while newer ones are
+ * written.
+ */
 export function transferFacts(inPlace: InPlace): void {
-  inPlace('takes a snapshot that is what it was said to be', async (place) => {
+  inPlace('accepts a snapshot that has the expected size and digest', async (place) => {
     const snapshots = (await place.open()).snapshots('a');
     const expected = contentOfText('the state');
     const meta = await snapshots.write(at(3), [Buffer.from('the '), Buffer.from('state')], expected);
@@ -24,20 +27,20 @@ export function transferFacts(inPlace: InPlace): void {
   });
 
   for (const [what, text, expected] of [
-    ['too short', 'the stat', contentOfText('the state')],
-    ['too long', 'the state!', contentOfText('the state')],
-    ['of other bytes', 'the stale', contentOfText('the state')],
-    ['not empty as it should be', 'x', contentOfText('')],
-    ['empty as it should not be', '', contentOfText('x')],
+    ['shorter than expected', 'the stat', contentOfText('the state')],
+    ['longer than expected', 'the state!', contentOfText('the state')],
+    ['of the expected size but has different bytes', 'the stale', contentOfText('the state')],
+    ['expected to be empty but is not', 'x', contentOfText('')],
+    ['unexpectedly empty', '', contentOfText('x')],
   ] as const) {
-    inPlace(`never shows a snapshot that is ${what}, and stays well`, async (place) => {
+    inPlace(`discards a snapshot that is ${what}, and stays usable`, async (place) => {
       const instance = await place.open();
       const snapshots = instance.snapshots('a');
       const writer = new Writer(await instance.openLog('a'));
       const before = await snapshots.write(at(2), [Buffer.from('before')]);
       const chunks = [Buffer.from(text.slice(0, 4)), Buffer.from(text.slice(4))];
       await rejects(snapshots.write(at(3), chunks, expected), SnapshotMismatch);
-      // Nor in the place of one that is good.
+      // The bad content must not replace a good snapshot at the same index either.
       await rejects(snapshots.write(at(2), chunks, expected), SnapshotMismatch);
       deepStrictEqual(await snapshots.latest(), before);
       await writer.write({ ...termOf(1), entries: commands(1, 2, 1) });
@@ -47,7 +50,7 @@ export function transferFacts(inPlace: InPlace): void {
     });
   }
 
-  inPlace('asks for no more than the content that was promised', async (place) => {
+  inPlace('stops reading snapshot chunks once they exceed the expected size', async (place) => {
     const snapshots = (await place.open()).snapshots('a');
     let asked = 0;
     let ended = false;
@@ -66,7 +69,7 @@ export function transferFacts(inPlace: InPlace): void {
   });
 
   inPlace(
-    'goes on after a source of chunks broke off, with the log and with the next snapshot',
+    'still accepts log writes and snapshots after a source of snapshot chunks throws',
     async (place) => {
       const instance = await place.open();
       const snapshots = instance.snapshots('a');
@@ -89,7 +92,7 @@ export function transferFacts(inPlace: InPlace): void {
     },
   );
 
-  inPlace('keeps the oldest snapshot that a durable floor does not pass, for who reads it', async (place) => {
+  inPlace('keeps the oldest snapshot at or above the durable compaction point readable', async (place) => {
     const instance = await place.open();
     const snapshots = instance.snapshots('a');
     const writer = new Writer(await instance.openLog('a'));
@@ -106,62 +109,68 @@ export function transferFacts(inPlace: InPlace): void {
     await new Writer(await again.openLog('a')).write({ floor: at(11) });
     await soon(() => rejects(bytesOf(again.snapshots('a'), older), SnapshotMismatch));
     strictEqual((await bytesOf(again.snapshots('a'), newer)).toString(), 'newer');
-    // Asking in vain is no failure of the storage.
+    // A read that rejects with SnapshotMismatch must not fail the storage.
     await again.snapshots('a').write(at(21), [Buffer.from('newest')]);
   });
 
-  inPlace('keeps of many snapshots the oldest, the newest and the one that is being read', async (place) => {
-    const instance = await place.open();
-    const snapshots = instance.snapshots('a');
-    const writer = new Writer(await instance.openLog('a'));
-    await writer.write({ ...termOf(1), entries: commands(1, 20, 1) });
-    const written: SnapshotMeta[] = [];
-    const kept = async (): Promise<number[]> => {
-      const indexes: number[] = [];
-      for (const meta of written) {
-        const found = await bytesOf(snapshots, meta).catch((error: unknown) => error);
-        if (found instanceof Uint8Array) indexes.push(meta.index);
-        else strictEqual(found instanceof SnapshotMismatch, true);
+  inPlace(
+    'retains only the oldest, the newest and the most recently read of many snapshots',
+    async (place) => {
+      const instance = await place.open();
+      const snapshots = instance.snapshots('a');
+      const writer = new Writer(await instance.openLog('a'));
+      await writer.write({ ...termOf(1), entries: commands(1, 20, 1) });
+      const written: SnapshotMeta[] = [];
+      const kept = async (): Promise<number[]> => {
+        const indexes: number[] = [];
+        for (const meta of written) {
+          const found = await bytesOf(snapshots, meta).catch((error: unknown) => error);
+          if (found instanceof Uint8Array) indexes.push(meta.index);
+          else strictEqual(found instanceof SnapshotMismatch, true);
+        }
+        return indexes;
+      };
+      const write = async (index: number): Promise<SnapshotMeta> => {
+        const meta = await snapshots.write(at(index), [Buffer.from(`state at ${index}`)]);
+        written.push(meta);
+        return meta;
+      };
+      for (const index of [2, 4, 6, 8]) await write(index);
+      deepStrictEqual(await kept(), [2, 8]);
+      const transferred = await write(10);
+      await snapshots.read(transferred, { offset: 0, length: 5 });
+      for (const index of [12, 14, 16]) {
+        await write(index);
+        strictEqual((await bytesOf(snapshots, transferred)).toString(), 'state at 10');
       }
-      return indexes;
-    };
-    const write = async (index: number): Promise<SnapshotMeta> => {
-      const meta = await snapshots.write(at(index), [Buffer.from(`state at ${index}`)]);
-      written.push(meta);
-      return meta;
-    };
-    for (const index of [2, 4, 6, 8]) await write(index);
-    deepStrictEqual(await kept(), [2, 8]);
-    const transferred = await write(10);
-    await snapshots.read(transferred, { offset: 0, length: 5 });
-    for (const index of [12, 14, 16]) {
-      await write(index);
-      strictEqual((await bytesOf(snapshots, transferred)).toString(), 'state at 10');
-    }
-    await writer.write({ floor: at(3) });
-    await soon(async () => deepStrictEqual(await kept(), [10, 16]));
-    await writer.write({ floor: at(11) });
-    await soon(async () => deepStrictEqual(await kept(), [16]));
-    deepStrictEqual((await (await place.reopen()).snapshots('a').latest())?.index, 16);
-  });
+      await writer.write({ floor: at(3) });
+      await soon(async () => deepStrictEqual(await kept(), [10, 16]));
+      await writer.write({ floor: at(11) });
+      await soon(async () => deepStrictEqual(await kept(), [16]));
+      deepStrictEqual((await (await place.reopen()).snapshots('a').latest())?.index, 16);
+    },
+  );
 
-  inPlace('never takes the bytes of one snapshot for those of another at its place', async (place) => {
-    const snapshots = (await place.open()).snapshots('a');
-    const own = await snapshots.write(at(10), [Buffer.from('own')]);
-    const received = await snapshots.write(at(10), [Buffer.from('received')], contentOfText('received'));
-    await rejects(snapshots.read(own, { offset: 0, length: 3 }), SnapshotMismatch);
-    strictEqual((await bytesOf(snapshots, received)).toString(), 'received');
-    const again = (await place.reopen()).snapshots('a');
-    await rejects(again.read(own, { offset: 0, length: 3 }), SnapshotMismatch);
-    deepStrictEqual(await again.latest(), received);
-  });
+  inPlace(
+    'rejects reads of a snapshot that was replaced by another with the same index and term',
+    async (place) => {
+      const snapshots = (await place.open()).snapshots('a');
+      const own = await snapshots.write(at(10), [Buffer.from('own')]);
+      const received = await snapshots.write(at(10), [Buffer.from('received')], contentOfText('received'));
+      await rejects(snapshots.read(own, { offset: 0, length: 3 }), SnapshotMismatch);
+      strictEqual((await bytesOf(snapshots, received)).toString(), 'received');
+      const again = (await place.reopen()).snapshots('a');
+      await rejects(again.read(own, { offset: 0, length: 3 }), SnapshotMismatch);
+      deepStrictEqual(await again.latest(), received);
+    },
+  );
 
   for (const [what, index, term] of [
-    ['lies ahead of the log', 9, 2],
-    ['has another term than the log at its index', 2, 2],
+    ['lies beyond the end of the log', 9, 2],
+    ['has a different term than the entry at its index', 2, 2],
     ['lies at the end of the log', 3, 1],
   ] as const) {
-    inPlace(`shows after opening a snapshot that ${what}, and takes its floor then`, async (place) => {
+    inPlace(`after reopening, returns a snapshot that ${what}, and can compact up to it`, async (place) => {
       const instance = await place.open();
       const writer = new Writer(await instance.openLog('a'));
       await writer.write({ ...termOf(1), entries: commands(1, 3, 1) });
@@ -171,7 +180,7 @@ export function transferFacts(inPlace: InPlace): void {
       deepStrictEqual(await again.snapshots('a').latest(), meta);
       const next = new Writer(await again.openLog('a'));
       strictEqual(next.log.recovered.lastIndex, 3);
-      // The hard state comes with it: the term of the snapshot may be ahead of the one that was durable.
+      // The write includes a hard state, because the snapshot's term may be higher than the durable term.
       await next.write({ ...termOf(2), floor: at(index, term) });
       await next.write({ entries: commands(index + 1, index + 1, 2) });
       const third = await place.reopen();
@@ -184,7 +193,10 @@ export function transferFacts(inPlace: InPlace): void {
 
 const TRIES = 10_000;
 
-/** What a floor made useless may go after it is durable. Each try reads the storage. */
+/**
+ * Retries `check` until it passes. A storage may delete compacted data some time after the compaction point
+ * is durable. Each attempt reads the storage, which lets that deletion make progress.
+ */
 async function soon(check: () => Promise<void>): Promise<void> {
   for (let tries = 1; ; tries += 1) {
     try {

@@ -1,10 +1,12 @@
 import { StorageFailed, StorageRefused } from '../errors.ts';
 
 const NOT_WRITABLE: ReadonlySet<string> = new Set([
-  // A database that does not open for a reason other than damage, or is held by a handle not closed yet.
+  // LevelDB cannot open for a reason other than corruption, or a handle that is not closed yet still holds
+  // it.
   'LEVEL_IO_ERROR',
   'LEVEL_LOCKED',
-  // A file system without locks: nobody else holds the directory, and nobody could be kept out of it.
+  // The file system does not support locks: the directory is not in use, but exclusive access cannot be
+  // ensured.
   'ENOLCK',
   'ENOTSUP',
   'ENOSYS',
@@ -20,7 +22,10 @@ const NOT_WRITABLE: ReadonlySet<string> = new Set([
   'EIO',
 ]);
 
-/** What a disk or a database says while a storage is opened, as a refusal; any other error as it is. */
+/**
+ * Converts a disk or database error raised while opening a storage to `StorageRefused`. Returns other errors
+ * unchanged.
+ */
 export function asRefusal(directory: string, error: unknown): unknown {
   if (error instanceof StorageRefused || error instanceof StorageFailed) return error;
   const code = systemCode(error);
@@ -28,21 +33,21 @@ export function asRefusal(directory: string, error: unknown): unknown {
   if (code === 'ELOCKED') {
     return new StorageRefused(
       'in-use',
-      `${directory} is in use by another process, or another node of this one. Stop that one first.`,
+      `${directory} is in use by another process, or by another node in this process. Stop that one first.`,
       { cause: error },
     );
   }
   if (code !== undefined && NOT_WRITABLE.has(code)) {
     return new StorageRefused(
       'not-writable',
-      `${directory} cannot be read and written (${why}). Check permissions, mount options, space and the disk.`,
+      `${directory} cannot be read and written (${why}). Check permissions, mount options, free space and the disk.`,
       { cause: error },
     );
   }
   return error;
 }
 
-/** That of the cause, where abstract-level wrapped it. */
+/** Returns the error's code, or the code of its cause if abstract-level wrapped the original error. */
 function systemCode(error: unknown): string | undefined {
   const { code, cause } = error as { code?: unknown; cause?: { code?: unknown } };
   const inner = code === 'LEVEL_DATABASE_NOT_OPEN' ? cause?.code : code;

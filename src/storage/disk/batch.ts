@@ -6,7 +6,7 @@ import { type BlockMemory, type PackedBody, packCompressed, packPlain } from './
 import type { Compression } from './compression.ts';
 import type { GroupLog } from './group-log.ts';
 
-/** One commit takes no more than about this much, so that a long queue does not make one long sync. */
+/** The approximate size limit of one commit, so that a long queue does not turn into one long sync. */
 const COMMIT_BYTES = 256 * 1024;
 
 export interface PendingWrite {
@@ -16,39 +16,48 @@ export interface PendingWrite {
   readonly reject: (error: Error) => void;
 }
 
-/** The writes of one group that become one block; what does not touch the log makes none. */
+/**
+ * The writes of one group that will become one block. Writes that neither append nor truncate produce no
+ * block.
+ */
 export interface Draft {
   readonly log: GroupLog;
-  /** Where the block cuts; null while nothing of it touches the log. */
+  /**
+   * The index from which the block replaces the log. null while no write in the draft appends or truncates.
+   */
   firstIndex: Index | null;
   readonly entries: Entry[];
   hardState: HardState | null;
-  /** null until it is packed. */
+  /** The encoded entries, or null until the draft is packed. */
   body: PackedBody | null;
 }
 
-/** Writes that wait for one commit, which they will share. */
+/** A set of pending writes that will be made durable together by one commit (group commit). */
 export class Batch {
   readonly writes: PendingWrite[] = [];
   readonly drafts: Draft[] = [];
-  /** Of its one write, if that moves a floor. */
+  /** The new compaction point, if the batch's only write sets one. */
   floor: { readonly log: GroupLog; readonly to: LogFloor } | null = null;
-  /** Until all that `pack` began has ended; null: it had when that returned. */
+  /** Resolves when the asynchronous work started by `pack` is done. null if `pack` finished synchronously. */
   packing: Promise<unknown> | null = null;
-  /** All but the first, which is the only one where a storage has one log. */
+  /**
+   * The drafts after the first, by log. Created lazily, because a storage with one log has only one draft.
+   */
   #laterDrafts: Map<GroupLog, Draft> | null = null;
   #bytes = 0;
   #isClosed = false;
 
-  /** Nothing can join it any more. */
+  /** True if no more writes can be added to the batch. */
   get isFull(): boolean {
     return this.floor !== null || this.#bytes >= COMMIT_BYTES;
   }
 
   /**
-   * A cut never shares a commit with a write that it cuts into, since it would be one block. A hard state
-   * is saved before the blocks of its commit, so it begins one: it must not be found without the writes
-   * before it. A floor goes alone. Asked only of a batch that has a write.
+   * Whether a write can join this batch, which must not be empty.
+   *
+   * A truncation cannot follow entries of the same log, because they would form one block. A hard state
+   * cannot either: it is saved before the blocks of its commit, and recovery must not find it without the
+   * writes that preceded it. A write that sets a compaction point always gets its own batch.
    */
   accepts({ log, request }: PendingWrite): boolean {
     const { hardState, cutFrom, floor } = request;
@@ -71,7 +80,10 @@ export class Batch {
     if (floor !== undefined) this.floor = { log, to: floor };
   }
 
-  /** Encodes and compresses what is to be stored, once; nothing may be added any more. What fails, fails the commit. */
+  /**
+   * Encodes and compresses the drafts, once. No write may be added afterwards. An error here fails the
+   * commit.
+   */
   pack(compression: Compression, take?: BlockMemory): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -83,7 +95,7 @@ export class Batch {
     }
   }
 
-  /** Its commit is durable. */
+  /** Resolves all writes of the batch. Call it once the commit is durable. */
   readonly resolve = (): void => {
     for (const { resolve } of this.writes) resolve();
   };
@@ -93,7 +105,7 @@ export class Batch {
       draft.body = ready;
     });
     this.packing = Promise.all([this.packing, packed]);
-    // The commit may never come, and then nobody waits for it.
+    // Avoid an unhandled rejection: if the commit never runs, nothing awaits this promise.
     this.packing.catch(() => {});
   }
 
@@ -113,7 +125,7 @@ export class Batch {
   }
 }
 
-/** Encodes the entries of one block; a promise where they are compressed, or cannot be encoded. */
+/** Encodes the entries of one block. Returns a promise if compression is enabled or encoding fails. */
 export function pack(
   { log, entries }: { readonly log: GroupLog; readonly entries: readonly Entry[] },
   compression: Compression,

@@ -3,12 +3,15 @@ import { readWholeLE } from '../../doors/whole-number.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Index, Term, TermRun } from '../../raft/log/entry.ts';
 
-/** How a block's body is stored. The numbers stand on disk. */
+/** The compression codecs of a block body. The numbers are part of the on-disk format. */
 export const codecs = { none: 0, gzip: 1, zstd: 2 } as const;
 export type CodecName = keyof typeof codecs;
 const codecNames = ['none', 'gzip', 'zstd'] as const;
 
-/** The end of a log at one moment: which block wrote it, and its last entry. All zero for an empty log. */
+/**
+ * The end of a log at some moment: the number of its last block, and the index and term of its last entry.
+ * All zero for an empty log.
+ */
 export interface LogEnd {
   readonly number: number;
   readonly index: Index;
@@ -16,33 +19,41 @@ export interface LogEnd {
 }
 
 /**
- * What a block says of itself. Blocks of a group are numbered 1, 2, 3, ... and no number is used twice.
- * The log is the replay of its blocks in the order of their numbers: each cuts the log at its first
- * index and appends its entries. Only a repair does not: its entries were missing, and take their place.
+ * The header of a block, the unit in which log entries are stored. A group's blocks are numbered 1, 2, 3, ...
+ * and no number is reused.
+ *
+ * The log is rebuilt by replaying blocks in number order: each block truncates the log at `firstIndex` and
+ * appends its entries. A repair block is the exception: it fills in missing entries without truncating.
  */
 export interface BlockHeader {
   readonly group: GroupId;
   readonly number: number;
-  /** Where it cuts; its first entry, if it has entries. */
+  /**
+   * The index from which the block replaces the log. This is also the index of its first entry, if it has
+   * any.
+   */
   readonly firstIndex: Index;
   readonly entryCount: number;
-  /** Terms of its entries. */
+  /** The terms of the block's entries, run-length encoded. */
   readonly runs: readonly TermRun[];
-  /** The log's end that it was written upon, before its cut. */
+  /** The end of the log just before this block was written, before its truncation. */
   readonly predecessor: LogEnd;
-  /** The term of the hard state that was durable when it was submitted. */
+  /** The term of the durable hard state when the block was submitted. */
   readonly hardStateTerm: Term;
-  /** The highest block of the group known to be durable when it was submitted. */
+  /** The group's highest block number that was known to be durable when this block was submitted. */
   readonly durableNumber: number;
-  /** An open record: blocks `voidFrom` .. `number - 1` never were part of the log. 0 in all others. */
+  /**
+   * Nonzero only in an open record, the first block written after opening a log. It declares that blocks
+   * `voidFrom` .. `number - 1` are not part of the log.
+   */
   readonly voidFrom: number;
-  /** Its entries fill a part of a hole; what stands after them stays. */
+  /** True for a repair block, whose entries fill part of a hole and leave later entries in place. */
   readonly repairs: boolean;
   readonly hasConfiguration: boolean;
-  /** How far into the buffer that was written with one sync this block begins. */
+  /** The offset of this block within its commit, the buffer that was written with one sync. */
   readonly commitOffset: number;
   readonly codec: CodecName;
-  /** Of the body as stored, and as it is without compression. */
+  /** The length of the body as stored. `rawLength` is its length without compression. */
   readonly bodyLength: number;
   readonly rawLength: number;
   readonly bodyChecksum: number;
@@ -51,8 +62,9 @@ export interface BlockHeader {
 export const headerLengthMin = 104;
 const MAGIC = 0x4b_42_4c_4b;
 /**
- * Version 2 has repairs, and is written for them only: whoever reads just version 1 would take one for a cut, and so
- * counts it as damage. All other blocks are of version 1, and those of either are read.
+ * Format version 2 is written only for repair blocks. A reader that knows only version 1 would mistake a
+ * repair for a truncation, so the new version makes it treat the block as damage instead. All other blocks
+ * use version 1. Both versions are read.
  */
 const VERSION = 1;
 const VERSION_REPAIRS = 2;
@@ -64,14 +76,14 @@ const RUN_BYTES = 16;
 /** The first four bytes of every block. */
 export const blockMagic: Uint8Array = Uint8Array.of(0x4b, 0x4c, 0x42, 0x4b);
 
-/** Bytes of the header of a block with this group and this many runs. */
+/** Returns the header length in bytes for a block of this group with `runCount` term runs. */
 export function headerLength(group: GroupId, runCount: number): number {
   return headerLengthMin + runCount * RUN_BYTES + group.length;
 }
 
 /**
- * Writes a header at the start of `target`. The checksum covers the storage's id too (`seed`), so that
- * a block of another storage is none of ours however whole it is.
+ * Writes a header at the start of `target`. The checksum is seeded with the storage's identity (`seed`), so
+ * that an intact block from another storage is rejected.
  */
 export function writeHeader(target: Buffer, header: BlockHeader, seed: number): void {
   const length = headerLength(header.group, header.runs.length);
@@ -112,34 +124,37 @@ function flagsOf({ hasConfiguration, repairs }: BlockHeader): number {
   return (hasConfiguration ? FLAG_CONFIGURATION : 0) | (repairs ? FLAG_REPAIRS : 0);
 }
 
-/** What the start of some bytes says: a header, or why they hold none. */
+/** The result of parsing a block header: the header and its length, or the reason why it is invalid. */
 export type ParsedHeader =
   | { readonly valid: true; readonly header: BlockHeader; readonly length: number }
   | { readonly valid: false; readonly reason: string };
 
-/** Parses the header at the start of `bytes`, which may go on after it. */
+/** Parses the header at the start of `bytes`. Trailing bytes are ignored. */
 export function parseHeader(bytes: Buffer, seed: number): ParsedHeader {
   const invalid = (reason: string): ParsedHeader => ({ valid: false, reason });
   if (bytes.length < headerLengthMin) return invalid(`${bytes.length} bytes are too few for a header`);
-  if (bytes.readUInt32LE(0) !== MAGIC) return invalid('no block begins here');
+  if (bytes.readUInt32LE(0) !== MAGIC) return invalid('the block magic is missing');
   const version = bytes.readUInt8(4);
   const length = bytes.readUInt32LE(8);
   const runCount = bytes.readUInt32LE(24);
   const groupLength = bytes.readUInt8(7);
-  if (length !== headerLengthMin + runCount * RUN_BYTES + groupLength) return invalid('the lengths disagree');
-  if (bytes.length < length) return invalid('the header is cut off');
+  if (length !== headerLengthMin + runCount * RUN_BYTES + groupLength)
+    return invalid('the length fields of the header are inconsistent');
+  if (bytes.length < length) return invalid('the header is truncated');
   const checksum = bytes.readUInt32LE(CHECKSUM_AT);
   const copy = Buffer.from(bytes.subarray(0, length));
   copy.writeUInt32LE(0, CHECKSUM_AT);
-  if (crc32(copy, seed) !== checksum) return invalid("the header's checksum is wrong");
+  if (crc32(copy, seed) !== checksum) return invalid('the header checksum does not match');
   if (version !== VERSION && version !== VERSION_REPAIRS) {
-    return invalid(`it has format version ${version}; this one reads ${VERSION} and ${VERSION_REPAIRS}`);
+    return invalid(
+      `the block has format version ${version}; only versions ${VERSION} and ${VERSION_REPAIRS} are supported`,
+    );
   }
   const codec = codecNames[bytes.readUInt8(5)];
-  if (codec === undefined)
-    return invalid(`it has codec ${bytes.readUInt8(5)}, which this version does not know`);
+  if (codec === undefined) return invalid(`the block has unknown codec ${bytes.readUInt8(5)}`);
   const number = (position: number): number => readWholeLE(bytes, 40 + 8 * position);
-  // Of its very length: one that is pushed to has room for 17, and each block of an open log keeps its header.
+  // Allocate the array at its exact length. V8 gives an array grown by `push` capacity for 17 elements, and
+  // an open log keeps the header of every block in memory.
   const runs = Array.from({ length: runCount }, (_, run): TermRun => {
     const at = headerLengthMin + run * RUN_BYTES;
     return { term: readWholeLE(bytes, at), firstIndex: readWholeLE(bytes, at + 8) };

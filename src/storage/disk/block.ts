@@ -7,13 +7,15 @@ import { decodeEntryPayload, encodeEntryPayload } from '../../raft/log/entry-cod
 import { type BlockHeader, type CodecName, headerLength, parseHeader, writeHeader } from './block-header.ts';
 
 const ENTRY_HEAD_BYTES = 5;
-/** An entry's kind is written as its place here. A place is never given to another kind. */
+/** An entry's kind is stored as its index in this array, so existing positions must never change. */
 const kinds = ['command', 'noop', 'configuration', 'session'] as const;
 
-/** What a block is made of; the rest of its header follows from the entries. */
+/** The input for building a block. The remaining header fields are derived from the entries. */
 export type BlockContent = BlockPlace & { readonly entries: readonly Entry[] };
 
-/** What is known of a block only when it is submitted. */
+/**
+ * The header fields that are known only when a block is submitted, such as its number and its predecessor.
+ */
 export type BlockPlace = Omit<BlockHeader, keyof PackedFacts>;
 
 type PackedFacts = Pick<
@@ -21,33 +23,36 @@ type PackedFacts = Pick<
   'entryCount' | 'runs' | 'hasConfiguration' | 'codec' | 'bodyLength' | 'rawLength' | 'bodyChecksum'
 >;
 
-/** A block's entries as they will be stored: all the costly parts of a block, and none of its place. */
+/**
+ * A block's entries, encoded and checksummed for storage. This expensive part does not depend on the block's
+ * position in the log.
+ */
 export interface PackedBody {
   readonly facts: PackedFacts;
-  /** Room for the header, then the body. */
+  /** Space for the header, followed by the body. */
   readonly bytes: Buffer;
 }
 
-/** A block ready to be stored: its bytes, header first. */
+/** A block that is ready to be stored. `bytes` holds the encoded header followed by the body. */
 export interface SealedBlock {
   readonly header: BlockHeader;
   readonly bytes: Buffer;
 }
 
-/** Compresses a body, or says that it is stored as it is. */
+/** Compresses a block body, or resolves to null if the body should be stored uncompressed. */
 export type CompressBody = (
   raw: Buffer,
 ) => Promise<{ readonly codec: CodecName; readonly body: Uint8Array } | null>;
 
-/** Gives so many bytes, with whatever was there. */
+/** Allocates `length` uninitialized bytes for a block. */
 export type BlockMemory = (length: number) => Buffer;
 
-/** Entries without compression, in one buffer and one copy of each payload. */
+/** Encodes entries without compression into one buffer, copying each payload once. */
 export function packPlain(group: GroupId, entries: readonly Entry[], take?: BlockMemory): PackedBody {
   return packed(entries, 'none', written(group, entries, take));
 }
 
-/** Entries compressed, if that pays. */
+/** Encodes entries and compresses them, unless `compress` declines. */
 export async function packCompressed(
   group: GroupId,
   entries: readonly Entry[],
@@ -63,9 +68,13 @@ export async function packCompressed(
   return packed(entries, codec, { runs, rawLength, start, bytes });
 }
 
-/** Makes a packed body the block at this place. Once: the header is written into its buffer. */
+/**
+ * Turns a packed body into a complete block. Call it only once per body, because the header is written into
+ * the body's buffer.
+ */
 export function seal(place: BlockPlace, { facts, bytes }: PackedBody, seed: number): SealedBlock {
-  // Field by field: two spread objects make one that takes ten times as long, and is kept as a slow one.
+  // Copy field by field: merging two objects with spread takes ten times as long and leaves the result in
+  // V8's slow mode.
   const header: BlockHeader = {
     group: place.group,
     number: place.number,
@@ -88,18 +97,18 @@ export function seal(place: BlockPlace, { facts, bytes }: PackedBody, seed: numb
   return { header, bytes };
 }
 
-/** Makes a block without compression. */
+/** Builds an uncompressed block. */
 export function sealPlain({ entries, ...place }: BlockContent, seed: number): SealedBlock {
   return seal(place, packPlain(place.group, entries), seed);
 }
 
-/** Whether the stored body is what the header says; `block` is the whole block. */
+/** Whether the body's length and checksum match the header. `block` holds both the header and the body. */
 export function bodyIsIntact(header: BlockHeader, block: Buffer): boolean {
   const body = bodyOf(header, block);
   return body.length === header.bodyLength && crc32(body) === header.bodyChecksum;
 }
 
-/** Whether these bytes are the very block that has this header, header and body. */
+/** Whether `bytes` hold exactly the block described by `header`, with both its header and its body intact. */
 export function isWhole({ header }: Pick<SealedBlock, 'header'>, bytes: Buffer, seed: number): boolean {
   const found = parseHeader(bytes, seed);
   if (!found.valid || found.header.group !== header.group || found.header.number !== header.number) {
@@ -109,21 +118,23 @@ export function isWhole({ header }: Pick<SealedBlock, 'header'>, bytes: Buffer, 
 }
 
 /**
- * The entries of an intact block.
+ * Decodes the entries of an intact block.
  *
- * @throws Error when the body, though its checksum is right, is no body: damage that the checksum missed.
+ * @throws Error if the body is malformed despite a matching checksum, which means damage that the checksum
+ *   missed.
  */
 export async function readEntries(header: BlockHeader, block: Buffer, work: Work): Promise<Entry[]> {
   const stored = bodyOf(header, block);
   const raw = header.codec === 'none' ? stored : bufferOf(await decompress(header, stored, work));
-  if (raw.length !== header.rawLength) throw new Error('the body has another length than its header says');
+  if (raw.length !== header.rawLength)
+    throw new Error('the length of the block body does not match its header');
   const entries: Entry[] = [];
   let at = 0;
   let run = 0;
   for (let position = 0; position < header.entryCount; position += 1) {
     const index = header.firstIndex + position;
     while ((header.runs[run + 1]?.firstIndex ?? Number.POSITIVE_INFINITY) <= index) run += 1;
-    if (at + ENTRY_HEAD_BYTES > raw.length) throw new Error(`the body ends before entry ${index}`);
+    if (at + ENTRY_HEAD_BYTES > raw.length) throw new Error(`the block body ends before entry ${index}`);
     const kind = kinds[raw.readUInt8(at)];
     const length = raw.readUInt32LE(at + 1);
     at += ENTRY_HEAD_BYTES;
@@ -132,7 +143,7 @@ export async function readEntries(header: BlockHeader, block: Buffer, work: Work
     entries.push(decodeEntryPayload(kind, index, term, raw.subarray(at, at + length)));
     at += length;
   }
-  if (at !== raw.length) throw new Error('the body goes on after its last entry');
+  if (at !== raw.length) throw new Error('the block body has extra bytes after its last entry');
   return entries;
 }
 
@@ -142,7 +153,7 @@ function bodyOf({ group, runs }: BlockHeader, block: Buffer): Buffer {
 
 function decompress({ codec, rawLength }: BlockHeader, stored: Buffer, work: Work): Promise<Uint8Array> {
   const compressor = codec === 'zstd' ? work.zstd : work.gzip;
-  if (compressor === null) throw new Error(`it is compressed with zstd, which needs ${nodesWithZstd}`);
+  if (compressor === null) throw new Error(`the block is compressed with zstd, which needs ${nodesWithZstd}`);
   return compressor.decompress(stored, rawLength);
 }
 
@@ -150,7 +161,7 @@ interface WrittenBody {
   readonly runs: readonly TermRun[];
   readonly rawLength: number;
   readonly bytes: Buffer;
-  /** Where in `bytes` the body begins. */
+  /** The offset of the body within `bytes`. */
   readonly start: number;
 }
 
@@ -168,7 +179,10 @@ function written(
   return { runs, rawLength, bytes, start };
 }
 
-/** Of their very length: see `parseHeader`. Terms never fall, so what ends in the term that it began in is one run. */
+/**
+ * Returns the term runs in an array with no spare capacity (see `parseHeader` for why). Terms never decrease,
+ * so entries whose first and last terms are equal form a single run.
+ */
 function fittedRunsOf(entries: readonly Entry[]): TermRun[] {
   const first = entries[0];
   const isOne = first !== undefined && first.term === entries.at(-1)?.term;

@@ -1,12 +1,13 @@
 /**
- * Memory for the blocks of one commit, which serves again for the next. V8 counts each new buffer towards its thorough garbage
- * collection, however soon it is let go: with one for each commit a busy replica has several of those a second.
+ * An arena for the blocks of one commit, reused by the next commit. V8 counts every new buffer towards a
+ * major GC, however briefly it lives, so allocating one per commit would cost a busy replica several major
+ * GCs a second.
  */
 export class CommitMemory {
   #room = new ArrayBuffer(0);
   #used = 0;
 
-  /** So many bytes, with whatever was there. */
+  /** Allocates `length` uninitialized bytes, from the arena if they fit. */
   readonly take = (length: number): Buffer => {
     const from = this.#used;
     this.#used += length;
@@ -15,7 +16,7 @@ export class CommitMemory {
       : Buffer.allocUnsafe(length);
   };
 
-  /** Nobody looks any more at what was taken so far. */
+  /** Resets the arena. The caller must no longer use any buffer allocated so far. */
   release(): void {
     if (this.#used > this.#room.byteLength && this.#used <= USED_BYTES_MAX)
       this.#room = new ArrayBuffer(2 * this.#used);
@@ -23,5 +24,5 @@ export class CommitMemory {
   }
 }
 
-/** Larger commits are rare, and nothing is held for them. */
+/** The arena does not grow for commits larger than this, because they are rare. */
 const USED_BYTES_MAX = 256 * 1024;

@@ -3,37 +3,45 @@ import type { GroupId } from '../../raft/identity.ts';
 import type { CompressBody } from './block.ts';
 import type { CodecName } from './block-header.ts';
 
-/** Smaller bodies are stored as they are: decisions/0011 has the measurements. */
+/** Bodies smaller than this are stored uncompressed. See docs/decisions/0011 for the measurements. */
 const COMPRESS_FROM_BYTES = 1024;
-/** How many times the bytes that did not shrink are stored without trying: 4, 16, then 64 times. */
+/**
+ * After a body fails to shrink, compression is skipped for a multiple of its size: 4, then 16, then at most
+ * 64 times.
+ */
 const SKIP_FACTOR_MAX = 64;
 const SKIP_FACTOR_STEP = 4;
 
-/** What became of the tries of one group, whose commands are mostly of a kind. */
+/**
+ * The compression backoff state of one group. It is kept per group because a group's commands tend to be
+ * similar.
+ */
 interface Luck {
-  /** Bytes to be stored as they are before the next try. */
+  /** The number of bytes still to store uncompressed before the next attempt. */
   skipBytes: number;
-  /** Of the last try; 1 after one that paid. */
+  /** The backoff multiplier of the last attempt. Reset to 1 after a body compresses well. */
   skipFactor: number;
 }
 
 /**
- * Which bodies of a shard are compressed. What does not shrink by an eighth is stored as it is, and so is
- * what follows it in its group, for ever longer: of a log that does not compress every 64th byte is tried.
+ * Decides which block bodies of a shard are compressed. A body that does not shrink by at least an eighth is
+ * stored uncompressed, and its group then skips compression with exponential backoff. For incompressible
+ * data, only about 1/64 of the bytes go through the compressor.
  */
 export class Compression {
   readonly #codec: CodecName;
   readonly #compressor: Compressor | null;
   readonly #luck = new Map<GroupId, Luck>();
 
-  /** @throws Error when the door does not have the codec. */
+  /** @throws Error if the platform does not provide the codec. */
   constructor(codec: CodecName, work: Work) {
     this.#codec = codec;
     this.#compressor = codec === 'none' ? null : work[codec];
-    if (codec !== 'none' && this.#compressor === null) throw new Error(`no ${codec} here`);
+    if (codec !== 'none' && this.#compressor === null)
+      throw new Error(`the ${codec} codec is not available on this platform`);
   }
 
-  /** null when nothing is ever compressed. */
+  /** Returns the compression function for a group, or null if compression is disabled. */
   of(group: GroupId): CompressBody | null {
     const compressor = this.#compressor;
     return compressor === null ? null : (raw) => this.#compress(group, compressor, raw);

@@ -1,17 +1,21 @@
 import { crc32 } from '../../doors/checksum.ts';
 
-/** Read at once where a part of it is wanted, and 4 bytes of memory: 64 KiB for a snapshot of a gigabyte. */
+/**
+ * The size of a checksummed piece, which is read in full to verify any part of it. At 4 bytes per checksum, a
+ * 1 GiB snapshot needs 64 KiB of memory.
+ */
 const PIECE_BYTES = 64 * 1024;
 
 /**
- * Checksums of a content, piece by piece, taken while its digest is found right: so that any range of it can be checked
- * later without the whole, and a part that rotted meanwhile is not sent to a follower, which would notice only at the end.
+ * Per-piece checksums of a snapshot's content, computed while its digest is verified. They allow any range to
+ * be verified later without reading everything. Data that has since been corrupted is then not sent to a
+ * follower, which would only notice at the end of the transfer.
  */
 export class ContentSums {
   readonly #sums: number[] = [];
   #length = 0;
 
-  /** The bytes that follow. */
+  /** Adds the next bytes of the content. */
   add(bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; ) {
       const within = this.#length % PIECE_BYTES;
@@ -23,7 +27,7 @@ export class ContentSums {
     }
   }
 
-  /** The pieces that have to be read to check a range. */
+  /** Widens a range to piece boundaries, giving the bytes that must be read to verify it. */
   around({ offset, length }: { readonly offset: number; readonly length: number }): {
     readonly offset: number;
     readonly length: number;
@@ -33,7 +37,7 @@ export class ContentSums {
     return { offset: from, length: to - from };
   }
 
-  /** @param bytes - of whole pieces, the first of which begins at `offset`. */
+  /** @param bytes - One or more complete pieces, starting at content offset `offset`. */
   match(offset: number, bytes: Uint8Array): boolean {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const sum = this.#sums[(offset + at) / PIECE_BYTES];

@@ -6,29 +6,30 @@ import { type Records, recover, type Verdict } from './recover.ts';
 import { replay } from './replay.ts';
 import type { StoredBlock } from './stored-block.ts';
 
-/** A log that was judged to have holes. */
+/** A log in which recovery found holes. */
 export interface HoledLog {
   readonly records: Records;
   readonly floor: FloorRecord | null;
   readonly holes: readonly LogHole[];
   readonly end: LogPosition;
-  /** The blocks that make it up, in order. */
+  /** The blocks that make up the log, in order. */
   readonly live: readonly StoredBlock[];
 }
 
-/** What is missing of a log, and is in a snapshot. */
+/** Entries that are missing from a log but included in a snapshot. */
 export interface Covered {
   readonly holes: readonly Pick<LogHole, 'from' | 'to'>[];
-  /** For an operator. */
+  /** A description for an operator. */
   readonly report: string;
 }
 
 /**
- * What a snapshot covers is not needed of the log any more, so a hole there is no loss: the log begins after the
- * snapshot, as it would had its floor been moved before the damage. That is so only where the log holds the
- * snapshot's last entry, beyond the hole. The floor on disk stays where it is until the next one is written.
+ * Classifies a log again, ignoring the holes that a snapshot covers. Those entries are no longer needed, so
+ * the log starts after the snapshot, as if it had been compacted before the damage. This applies only if the
+ * log still holds the snapshot's last entry, beyond the hole. The floor (compaction point) on disk is
+ * unchanged until the next one is written.
  *
- * @returns null where the snapshot covers no hole.
+ * @returns null if the snapshot covers no hole.
  */
 export function judgeAfterSnapshot(
   { records, floor, holes, end, live }: HoledLog,
@@ -49,9 +50,12 @@ export function judgeAfterSnapshot(
   return { verdict: recover({ ...records, floor: raised }), floor: raised, covered };
 }
 
-/** @param index - of the snapshot's last entry. That is held, so a hole that begins before it ends before it. */
+/**
+ * @param index - The index of the snapshot's last entry. The log holds that entry, so a hole that starts
+ *   before it also ends before it.
+ */
 export function coveredUpTo(index: Index, holes: readonly LogHole[], end: LogPosition): Covered {
   const within = holes.filter(({ from }) => from <= index);
-  const report = `${describeHoles(within, { end, missing: [] })}. The snapshot of entry ${index} makes up for it`;
+  const report = `${describeHoles(within, { end, missing: [] })}. The snapshot at index ${index} covers the missing entries`;
   return { holes: within.map(({ from, to }) => ({ from, to })), report };
 }

@@ -1,6 +1,10 @@
 import { type LostPromises, StorageRefused } from '../errors.ts';
 
-/** A log that cannot be used as it is. @param report - shard, group, and what is wrong. */
+/**
+ * Creates the error for a log that is too damaged to open.
+ *
+ * @param report - Names the shard, the group and the damage.
+ */
 export function damagedLog(
   directory: string,
   report: string,
@@ -8,8 +12,8 @@ export function damagedLog(
 ): StorageRefused {
   return new StorageRefused(
     'damaged',
-    `${directory}: ${report}. A crash cannot do this. Keep a copy; restore the directory from where it is ` +
-      'intact, or replace this replica.',
+    `${directory}: ${report}. A crash alone cannot cause this. Keep a copy, then restore the directory ` +
+      'from an intact copy or replace this replica.',
     lost === undefined ? {} : { lostPromises: { what: report, ...lost } },
   );
 }

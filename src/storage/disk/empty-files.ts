@@ -6,41 +6,48 @@ import type { Backend } from './backends/backend.ts';
 import type { GroupLog } from './group-log.ts';
 import { findStragglers, type Straggler } from './stragglers.ts';
 
-/** At once, as in any commit: writes that wait for it do not wait for long. */
+/**
+ * The number of bytes moved per commit. It matches the normal commit size, so that queued writes are not
+ * delayed for long.
+ */
 const MOVE_BYTES = 256 * 1024;
 
-/** Entries of a log that are there already, one after another. */
+/** Consecutive entries that are already part of a log, to be written as a repair block. */
 export interface Fill {
   readonly log: GroupLog;
   readonly entries: readonly Entry[];
 }
 
-/** What this asks of the shard whose files they are. */
+/** The operations that `reclaimFiles` needs from a shard. */
 export interface EmptiedShard {
   readonly backend: Backend;
   readonly failure: StorageFailed | null;
-  /** It is being closed. */
+  /** True once the shard is being closed. */
   readonly isEnding: boolean;
-  /** null when it is not open, and was not before. */
+  /** Returns a group's log, or null if it has not been opened by this storage instance. */
   logOf(group: GroupId): GroupLog | null;
-  /** Blocks of the group with a smaller number are dead, as far as is known without its log. */
+  /**
+   * Returns the number below which a group's blocks are obsolete, as far as is known without opening its log.
+   */
   deadBelow(group: GroupId): number;
-  /** Nothing else is written until it has ended. */
+  /** Queues `fill` to run exclusively: the shard writes nothing else until it finishes. */
   submitFill<T>(fill: () => Promise<T>): Promise<T>;
   begin(logs: readonly GroupLog[]): Promise<void>;
   fill(fills: readonly Fill[]): Promise<void>;
 }
 
 /**
- * Removes old files that are kept for little.
+ * Deletes old segment files that are kept alive by only a small amount of live data.
  *
- * All logs of a shard share files, and a file goes once no log needs anything in it. One that is seldom written, and so
- * seldom has a snapshot, would keep every file that it ever wrote to. So what it needs of them is written again, behind all
- * other blocks, as repairs: they bring entries to their place in the log, and leave the rest of it.
+ * All logs of a shard share files, and a file is deleted once no log needs anything in it. A log that is
+ * rarely written, and therefore rarely compacted, would pin every file it ever wrote to. So the entries it
+ * needs from those files are written again at the end of the shard as repair blocks, which put entries at
+ * their indexes without truncating the log.
  *
- * Then the old blocks may go, some of them or all, and nothing on the disk has to say so. For by then durable blocks with numbers
- * above `upTo` hold every entry after the floor, and tell the log's end. A replay takes those last, so they write over
- * whatever is left of the old ones; and that numbers are missing before them is how each repaired log looks (recover.ts).
+ * After that, any or all of the old blocks can be deleted without recording this on disk. Durable blocks with
+ * numbers above `upTo` then hold every entry after the floor (compaction point), and give the end of the log.
+ * Replay applies them last, so they override whatever remains of the old blocks. The gap in the block numbers
+ * before them looks the same as in any repaired log (see recover.ts).
  */
 export async function emptyFiles(shard: EmptiedShard): Promise<void> {
   const { backend } = shard;
@@ -60,17 +67,18 @@ export async function emptyFiles(shard: EmptiedShard): Promise<void> {
   }
 }
 
-/** What is to be written again next. */
+/** The next entries of one log to rewrite out of old files. */
 interface Move extends Straggler, Fill {}
 
-/** As much as one commit takes. */
+/** Reads the next entries to move, up to the size of one commit. */
 async function nextMoves(stragglers: readonly Straggler[]): Promise<Move[]> {
   const moves: Move[] = [];
   let left = MOVE_BYTES;
   for (const { log, upTo } of stragglers) {
     if (left <= 0) break;
     const range = firstRange(log, upTo);
-    // Those that are cut or compacted meanwhile need not be moved, and a log of which they cannot be read is not any more.
+    // Read errors are ignored: truncated or compacted entries need no moving, and an unreadable log has
+    // already failed.
     const entries = range === null ? [] : await log.read({ ...range, bytesMax: left }).catch(() => []);
     moves.push({ log, upTo, entries });
     for (const entry of entries) left -= entryBytes(entry);
@@ -78,11 +86,14 @@ async function nextMoves(stragglers: readonly Straggler[]): Promise<Move[]> {
   return moves;
 }
 
-/** @returns the logs that need nothing of their old blocks any more, each with the lowest number that it does need. */
+/**
+ * @returns the logs that no longer need their old blocks, each with the lowest block number that it still
+ *   needs.
+ */
 async function move(shard: EmptiedShard, moves: readonly Move[]): Promise<Map<GroupLog, number>> {
   const movable = moves.filter(({ log }) => isMovable(shard, log));
   for (const { log, upTo, entries } of movable) {
-    // The last block tells where the log ends, though it may hold nothing.
+    // The last block gives the end of the log even if it has no entries, so an open record must supersede it.
     const isEndOld = entries.length === 0 && log.end.number <= upTo;
     if (isEndOld) log.openRecord ??= { cutFrom: log.end.index + 1, voidFrom: log.nextNumber };
   }
@@ -93,7 +104,10 @@ async function move(shard: EmptiedShard, moves: readonly Move[]): Promise<Map<Gr
   return new Map(moved.map(({ log }) => [log, log.blocks.dropThrough(log.floor.index, log.end.number)]));
 }
 
-/** Since they were read, others may have come in their place. */
+/**
+ * Returns the entries that still live in old blocks. Others may have been replaced or compacted since they
+ * were read.
+ */
 function stillThere({ log, upTo, entries }: Move): Entry[] {
   return entries.filter(({ index }) => {
     const piece = index > log.floor.index ? log.blocks.find(index) : null;
@@ -101,12 +115,17 @@ function stillThere({ log, upTo, entries }: Move): Entry[] {
   });
 }
 
-/** It may have been closed since, and opened again, as another. */
+/**
+ * Whether the log's entries may still be moved. It may have been closed and reopened as a different object.
+ */
 function isMovable(shard: EmptiedShard, log: GroupLog): boolean {
   return shard.logOf(log.group) === log && log.isMovable;
 }
 
-/** The first entries in blocks up to that number, as far as they stand one after another. */
+/**
+ * Returns the first contiguous range of entries stored in blocks numbered up to `upTo`, or null if there is
+ * none.
+ */
 function firstRange(log: GroupLog, upTo: number): { readonly from: Index; readonly to: Index } | null {
   let range: { readonly from: Index; readonly to: Index } | null = null;
   for (const { block, firstIndex, lastIndex } of log.blocks.held()) {

@@ -7,25 +7,33 @@ import { SnapshotFiles } from './snapshot-files.ts';
 import { nodeStorageDoors, type StorageDoors } from './storage-doors.ts';
 
 export interface FileSnapshotsOptions {
-  /** Of one group. Made when it is missing. */
+  /** The directory for the snapshots of one group. It is created if it is missing. */
   readonly directory: string;
-  /** Of the storage that they belong to: those of another are passed over. */
+  /** The incarnation of the storage that owns the snapshots. Snapshots of other incarnations are ignored. */
   readonly incarnation: Incarnation;
-  /** Why nothing may be touched any more: the storage failed, or is closed. null while all is well. */
+  /** Returns the error to reject with once the storage has failed or is closed, and null until then. */
   readonly failure: () => StorageFailed | null;
-  /** The machine's own by default. */
+  /** The disk interface to use. Defaults to the real file system. */
   readonly doors?: Pick<StorageDoors, 'disk'> | undefined;
 }
 
-/** The snapshots of one group, as files. */
+/** The snapshots of one group, stored as files. */
 export interface FileSnapshots extends SnapshotStorage {
-  /** A floor became durable, or was found so when the log was opened: what lies below it goes. */
+  /**
+   * Deletes snapshots below the compaction point. Call it when a new floor is durable, and with the floor
+   * found when the log is opened.
+   */
   dropBelow(floorIndex: Index): Promise<void>;
-  /** Nothing is under way on the disk any more; to be awaited once `failure` tells that the storage is closed. */
+  /**
+   * Resolves when no disk operation is in flight. Await it on close, once `failure` has started returning an
+   * error.
+   */
   idle(): Promise<void>;
 }
 
-/** Snapshots as `fileStorage` keeps them, for a storage of one's own that keeps only its log elsewhere. */
+/**
+ * Creates the snapshot store that `fileStorage` uses, for a custom storage that only implements its own log.
+ */
 export function fileSnapshots(options: FileSnapshotsOptions): FileSnapshots {
   const { directory, incarnation, failure } = options;
   const { disk } = options.doors ?? nodeStorageDoors();

@@ -38,7 +38,7 @@ import { shardNumberOf } from './shard-number.ts';
 import { SnapshotFiles } from './snapshot-files.ts';
 import { SpaceWatch } from './space-watch.ts';
 
-/** One open of a directory: its small files, its shards, and the logs in them. */
+/** An open file storage: the metadata files of its directory, its shards, and the logs in them. */
 export class FileStorageInstance implements StorageInstance, ShardHost {
   readonly #settings: FileStorageSettings;
   readonly #lock: DirectoryLock;
@@ -52,7 +52,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   readonly #shards: OpenedShard[] = [];
   readonly #opened = new Set<GroupId>();
   readonly #logs = new Map<GroupId, GroupLog>();
-  /** Those that were used in this boot, and are not any more. */
+  /** Logs that were opened and then closed again by this instance. */
   readonly #closedLogs = new Map<GroupId, GroupLog>();
   #identityWriting: Promise<void> | null = null;
   readonly #scrub: Scrub;
@@ -77,7 +77,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     this.#scrub = new Scrub(settings.doors.clock, settings.scrub, () => [...this.#logs.values()]);
   }
 
-  /** @throws StorageRefused when what is there is damaged; nothing is changed then, and all is closed. */
+  /**
+   * @throws StorageRefused if the stored data is damaged. In that case nothing is changed and all files are
+   *   closed.
+   */
   static async open(
     settings: FileStorageSettings,
     found: {
@@ -113,12 +116,15 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     return { id, incarnation, boot, clusterId, putAside };
   }
 
-  /** Of which anything is there, sorted. Of a group whose log is open it may not be told any more. */
+  /** The groups that have any data on disk, sorted. A group may be omitted once its log has been opened. */
   get groups(): GroupId[] {
     return groupsIn(this.#files(), this.#shards);
   }
 
-  /** What is lost of term and vote where the log was opened without them; null where they are known. */
+  /**
+   * Describes how a group's term and vote were lost, if its log was opened without them. Otherwise returns
+   * null.
+   */
   lostHardStateOf(group: GroupId): string | null {
     return this.#lostHardStates.get(group) ?? null;
   }
@@ -135,7 +141,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   async openLog(group: GroupId, options: OpenLogOptions = {}): Promise<LogStorage> {
     if (this.#failure !== null) throw this.#failure;
     refuseBadName('group', group);
-    if (this.#opened.has(group)) throw new Error(`the log of group ${group} is open already`);
+    if (this.#opened.has(group)) throw new Error(`the log of group ${group} is already open`);
     const used = this.#closedLogs.get(group);
     if (used !== undefined) return this.#openAgain(used, options);
     this.#opened.add(group);
@@ -152,7 +158,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     }
     const log = await openedLog({ shard, found, group, place: this.#placeOf(group) }, verdict, judgement);
     if (verdict.kind === 'clean') {
-      // Before anything is written, at the latest. Hundreds of logs would be opened one sync after the other.
+      // A shared storage defers the open record until the log's first write, to avoid one sync each for
+      // hundreds of logs.
       if (!this.isShared) await shard.submitFill(() => shard.begin([log]));
       if (dead !== null) shard.compact(group, dead);
     }
@@ -170,7 +177,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     this.#opened.delete(group);
   }
 
-  /** At most once. */
+  /** Starts reporting free disk space to the callback. Call it at most once. */
   watchSpace(tell: (space: StorageSpace) => void): void {
     if (this.#settings.reserveBytes === 0) return;
     this.#space = new SpaceWatch(this.#settings, tell);
@@ -191,7 +198,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     return this.#closing;
   }
 
-  // ---- what shards ask
+  // ---- ShardHost implementation
 
   get work() {
     return this.#settings.doors.work;
@@ -214,7 +221,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     return new StorageFailed(`${this.#settings.directory}: ${what}${why}`, { cause });
   }
 
-  /** Poisons the instance: nothing more is written, and everyone hears why. The first reason stays. */
+  /**
+   * Poisons the instance: nothing more is written, and all queued writes are rejected. Only the first failure
+   * is kept.
+   */
   fail(what: string, cause: unknown): StorageFailed {
     if (this.#failure === null) {
       this.#failure = this.failureOf(what, cause);
@@ -277,15 +287,21 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const { group } = log;
     this.#opened.add(group);
     this.#closedLogs.delete(group);
-    // Its entries may be on the way to another place.
+    // Wait for any move of the log's entries to newer files to finish.
     await log.idle();
-    await this.#changeIdentity('a later boot', (identity) => ({ ...identity, boot: identity.boot + 1 }));
+    await this.#changeIdentity('the new boot number', (identity) => ({
+      ...identity,
+      boot: identity.boot + 1,
+    }));
     const again = await reopenedLog(this.#shardOf(group).shard, log, snapshot);
     this.#logs.set(group, again);
     return again;
   }
 
-  /** One after the other, each on what the last one left. */
+  /**
+   * Updates the identity file durably. Updates run one at a time, and each is applied to the result of the
+   * previous one.
+   */
   async #changeIdentity(what: string, change: (identity: IdentityRecord) => IdentityRecord): Promise<void> {
     const { doors, directory } = this.#settings;
     while (this.#identityWriting !== null) await this.#identityWriting.catch(() => {});
@@ -306,14 +322,15 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const { directory, doors, shards } = settings;
     const { disk, clock } = doors;
     const names = await disk.list(directory);
-    // Both are made before a storage's identity is. Made anew, they would say that it never voted.
+    // The hard-state files are created before the identity file. Recreating lost ones would wrongly claim
+    // that the replica never voted.
     this.#hasHardState = isNew || (await HardStateFiles.exist(disk, directory));
     this.#hardStates = this.#hasHardState
       ? await HardStateFiles.open(disk, directory, this.seed)
       : HardStateFiles.lost();
     this.#marks = await MarkFile.open(disk, `${directory}/mark`, this.seed, {
       clock,
-      onFailed: (cause) => this.fail('the mark could not be written', cause),
+      onFailed: (cause) => this.fail('the durability watermark could not be written', cause),
     });
     for (let number = 0; number < shards; number += 1) {
       const isThere = isNew || names.includes(shardName(number));
@@ -323,7 +340,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     await disk.syncDirectory(directory);
   }
 
-  /** The identity is written last when a storage is made: without it there can be nothing else yet. */
+  /**
+   * Refuses a directory that has data but no identity file. A new storage writes its identity before any
+   * data, so the file must have been lost.
+   */
   #refuseUnlessEmpty(): void {
     const { hardStates, marks } = this.#files();
     const isEmpty = this.#shards.every(({ found }) => found.isEmpty);
@@ -331,8 +351,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const what = 'the identity file is missing, but there is a log';
     throw new StorageRefused(
       'damaged',
-      `${this.#settings.directory}: ${what}. Keep a copy; restore ` +
-        'the directory from where it is intact, or replace this replica.',
+      `${this.#settings.directory}: ${what}. Keep a copy, then restore ` +
+        'the directory from an intact copy or replace this replica.',
       { lostPromises: { what, configurations: [] } },
     );
   }
@@ -341,12 +361,13 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     for (const group of this.groups) {
       const { verdict } = await this.#judge(group);
       if (verdict.kind === 'tail-lost') this.#shardOf(group).lostNumbers.set(group, verdict.lost.to);
-      // Where the others go on, it is refused once somebody wants to use it.
+      // In a shared storage the other groups keep working, so this group is refused only when its log is
+      // opened.
       if (isRefused(verdict) && !(this.isShared && this.#hasHardState))
         throw this.#refusal(group, verdict, await this.#lostPromises(this.groups));
     }
     if (this.#hasHardState || this.#settings.logAlone === true) return;
-    // It may have voted, though it never had an entry.
+    // The replica may have voted even though it never had an entry.
     throw damagedLog(this.#settings.directory, bothFilesMissing, { configurations: [] });
   }
 
@@ -388,7 +409,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     return { verdict: recover(assumed), records: assumed, floor };
   }
 
-  /** @returns also what the durable floor made useless; null without one. */
+  /**
+   * @returns the classification, plus `dead`: the data that the durable compaction point made obsolete, or
+   *   null if there is no compaction point.
+   */
   async #judgeToOpen(
     group: GroupId,
     { snapshot, ...options }: OpenLogOptions,
@@ -421,26 +445,29 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   // ---- closing
 
   async #close(): Promise<void> {
-    // Before anything that waits for the disk: one that hangs leaves no timer behind.
+    // Stop the timers before anything that waits for the disk, so that a hung disk leaves none running.
     this.#space?.stop();
     await this.#scrub.stop();
     for (const { shard } of this.#shards) await shard.idle();
     this.fail('the storage is closed', undefined);
-    // What was handed over while something was being removed, or another shard was at work, is under way.
+    // Writes submitted during a deletion, or while another shard was being awaited, may still be in flight.
     for (const { shard } of this.#shards) await shard.idle();
     for (const snapshots of this.#snapshots.values()) await snapshots.idle();
     await this.#closeFiles();
     await this.#lock.release();
   }
 
-  /** Every file is closed whatever the others do; a file that fails to close holds nothing unsaid. */
+  /** Closes every file and ignores errors, since no acknowledged data depends on a successful close. */
   async #closeFiles(): Promise<void> {
     await this.#marks?.close().catch(() => {});
     await this.#hardStates?.close().catch(() => {});
     for (const { shard } of this.#shards) await shard.backend.close().catch(() => {});
   }
 
-  /** One object for each group, since it must know what else is under way in its folder. */
+  /**
+   * Returns a group's snapshot store. There is only one per group, because it must track all pending
+   * operations in its folder.
+   */
   #snapshotsOf(group: GroupId): SnapshotFiles {
     let snapshots = this.#snapshots.get(group);
     if (snapshots === undefined) {

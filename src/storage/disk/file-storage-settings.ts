@@ -2,7 +2,7 @@ import type { CodecName } from './block-header.ts';
 import type { ScrubPace } from './scrub.ts';
 import type { StorageDoors } from './storage-doors.ts';
 
-/** The options of a storage in a directory, with their defaults filled in. */
+/** The options of a file storage, with defaults filled in. */
 export interface FileStorageSettings {
   readonly directory: string;
   readonly backend: 'files' | 'level';
@@ -10,15 +10,15 @@ export interface FileStorageSettings {
   readonly shards: number;
   readonly segmentBytes: number;
   readonly scrub: ScrubPace;
-  /** null: the default, which depends on the disk. */
+  /** The free space to keep in reserve. null selects the default, which depends on the size of the disk. */
   readonly reserveBytes: number | null;
   readonly doors: StorageDoors;
   /**
-   * Only the log is wanted, of a copy that no replica is started on: it is read in full, since there is nobody to repair
-   * what a later read finds damaged; and it is opened also where term and vote are lost, with no vote, in the highest
-   * term that a block was written in.
+   * Set when only the log is needed, from a copy on which no replica will run. The log is verified in full
+   * when opened, because damage found later could not be repaired. It opens even if term and vote are lost,
+   * with no vote and the highest term in which a block was written.
    */
   readonly logAlone?: true;
-  /** See `StorageOpenRequest`. */
+  /** Whether several groups share the storage. See `StorageOpenRequest.isShared`. */
   readonly isShared?: true;
 }

@@ -24,66 +24,85 @@ import { nodeStorageDoors, type StorageDoors } from './storage-doors.ts';
 
 export const SEGMENT_BYTES = 64 * 1024 * 1024;
 const SEGMENT_BYTES_MIN = 512;
-/** A segment goes as a whole, and is read as a whole where its index is missing or doubted. */
+/**
+ * Segments are bounded because each is deleted as a unit, and is read in full if its index is missing or
+ * suspect.
+ */
 const SEGMENT_BYTES_MAX = 1024 * 1024 * 1024;
 const SCRUB_INTERVAL_MS = 3_600_000;
 const SCRUB_BYTES_PER_SECOND = 4 * 1024 * 1024;
-/** As long as a timer of Node can wait. */
+/** The longest delay that a Node timer supports. */
 const SCRUB_INTERVAL_MS_MAX = 2 ** 31 - 1;
 
 export interface FileStorageOptions {
-  /** Made when it is missing. One replica, one directory. */
+  /** The data directory, created if it is missing. Each replica needs its own. */
   readonly directory: string;
-  /** How blocks are kept; fixed when the storage is created. Default `files`. */
+  /**
+   * How log blocks are stored: in segment files or in LevelDB. Fixed when the storage is created. Default
+   * `files`.
+   */
   readonly backend?: 'files' | 'level' | undefined;
   /**
-   * How new blocks are compressed, where that pays; old ones stay readable. `zstd` needs Node 22.15, 23.8, or
-   * 24 and later, and so does whoever opens the directory from then on. Default `none`.
+   * The compression for new log blocks, applied where it saves space. Existing blocks stay readable when it
+   * changes. `zstd` needs Node 22.15, 23.8, or 24 and later, both to write and to open the directory
+   * afterwards. Default `none`.
    */
   readonly codec?: CodecName | undefined;
-  /** Independent logs that groups are spread over; fixed when the storage is created. Default 1, at most 64. */
+  /**
+   * The number of independent write queues and file sets over which groups are spread. Fixed when the storage
+   * is created. Default 1, at most 64.
+   */
   readonly shards?: number | undefined;
   /**
-   * A file of the `files` backend that has grown to this is followed by another, and goes as a whole once
-   * snapshots have made all of it useless. Default 64 MiB, at least 512 bytes; more than 1 GiB counts as 1 GiB. May
-   * change at any time.
+   * The size at which the `files` backend starts a new segment file. A segment is deleted as a unit once
+   * snapshots have made all of it obsolete. Default 64 MiB, at least 512 bytes; values above 1 GiB are
+   * treated as 1 GiB. May be changed at any time.
    */
   readonly segmentBytes?: number | undefined;
   /**
-   * Milliseconds from the end of a scrub, which reads all blocks of open logs and so finds damage that nobody has met
-   * yet, to the next; and before the first. What is damaged is told as if it had been read, and repaired from
-   * other replicas. 0: never. Default one hour.
+   * The delay before the first scrub and between scrubs, in milliseconds. A scrub reads all blocks of the
+   * open logs to find corruption that no read has hit yet. Damage is reported as for a normal read, and
+   * repaired from other replicas. 0 disables scrubbing. Default one hour.
    */
   readonly scrubIntervalMs?: number | undefined;
-  /** How fast a scrub reads, in bytes a second. Default 4 MiB, at least 1 KiB. */
+  /** The read rate of a scrub, in bytes per second. Default 4 MiB, at least 1 KiB. */
   readonly scrubBytesPerSecond?: number | undefined;
   /**
-   * When less than this is free where the directory is, the replica steps aside until half as much again is
-   * (docs/disk-space.md). 0: never. Default 128 MiB, but not more than a twentieth of the disk.
+   * When free space on the directory's disk drops below this, the replica stops accepting entries until 1.5
+   * times this amount is free (docs/disk-space.md). 0 disables the check. Default 128 MiB, but at most 5% of
+   * the disk.
    */
   readonly reserveBytes?: number | undefined;
-  /** The machine's own by default; a simulation brings its own. */
+  /**
+   * The platform interfaces (clock, disk and so on). Defaults to the real ones; a simulation supplies its
+   * own.
+   */
   readonly doors?: StorageDoors | undefined;
 }
 
 /**
- * A storage in a directory of this machine.
+ * Creates a storage that keeps its data in a local directory.
  *
- * @throws StorageRefused (`wrong-options`) with every mistake in the options.
+ * @throws StorageRefused (`wrong-options`), listing every problem with the options.
  */
 export function fileStorage(options: FileStorageOptions): Storage {
   const settings = fileStorageSettings(options);
   return { open: (request) => openDirectory(settings, request) };
 }
 
-/** @throws StorageRefused */
+/**
+ * Validates the options and fills in defaults.
+ *
+ * @throws StorageRefused (`wrong-options`).
+ */
 export function fileStorageSettings(options: FileStorageOptions): FileStorageSettings {
   const mistakes = mistakesIn(options);
   if (mistakes.length > 0) {
     throw new StorageRefused('wrong-options', `invalid storage options:\n${mistakes.join('\n')}`);
   }
   return {
-    // Named once and for all: the program may work in another folder later. That of a simulation is no place of this machine.
+    // Resolve the path now, because the working directory may change later. A custom platform's paths are not
+    // local, so they are left unchanged.
     directory: options.doors === undefined ? resolve(options.directory) : options.directory,
     backend: options.backend ?? 'files',
     codec: options.codec ?? 'none',
@@ -98,7 +117,11 @@ export function fileStorageSettings(options: FileStorageOptions): FileStorageSet
   };
 }
 
-/** @throws StorageRefused */
+/**
+ * Locks the directory and opens the storage in it, quarantining it first if that is requested and necessary.
+ *
+ * @throws StorageRefused
+ */
 export async function openDirectory(
   given: FileStorageSettings,
   request: StorageOpenRequest,
@@ -118,7 +141,7 @@ export async function openDirectory(
         const { lostPromises } = error;
         if (lostPromises === null) throw error;
         const clusterId = found.kind === 'found' ? found.identity.clusterId : null;
-        // The cluster that it was part of is the only one that it may be let into.
+        // Keep the cluster id, so that the new incarnation can only be admitted to the same cluster.
         const begun = { ...newIdentity(settings, request.id), clusterId };
         const identity = await putAside(settings, begun, lostPromises.what);
         return openIdentity(settings, identity, { isNew: true, lock });
@@ -134,7 +157,12 @@ export async function openDirectory(
   }
 }
 
-/** @throws StorageRefused */
+/**
+ * Opens a locked directory according to its identity file: creates a new storage, opens the existing one, or
+ * first completes a wipe or quarantine.
+ *
+ * @throws StorageRefused
+ */
 async function openFound(
   settings: FileStorageSettings,
   request: StorageOpenRequest,
@@ -146,7 +174,7 @@ async function openFound(
     throw new StorageRefused(
       'damaged',
       `${settings.directory}: ${what}. ` +
-        'Keep a copy; replace this replica, or restore the directory from where it is intact.',
+        'Keep a copy, then restore the directory from an intact copy or replace this replica.',
       { lostPromises: { what, configurations: [] } },
     );
   }
@@ -169,7 +197,9 @@ function openIdentity(
   return FileStorageInstance.open(settings, { identity, seed: seedOf(identity.incarnation), ...how });
 }
 
-/** @param putAside - what was put aside stays so for ever, whoever comes after it in its directory. */
+/**
+ * @param putAside - The record of an earlier quarantine, which every later identity in the directory keeps.
+ */
 function newIdentity(
   { doors, shards, backend }: FileStorageSettings,
   id: NodeId,
@@ -180,7 +210,10 @@ function newIdentity(
   return putAside === undefined ? fresh : { ...fresh, putAside };
 }
 
-/** Also what cannot be changed once a storage is created. */
+/**
+ * Refuses a directory with a different format, replica id or cluster id, or one that was created with a
+ * different backend or shard count.
+ */
 function refuseOthers(
   { directory, shards, backend }: FileStorageSettings,
   request: StorageOpenRequest,
@@ -212,12 +245,12 @@ function refuseOthers(
     throw new StorageRefused(
       'wrong-options',
       `${directory} was created with backend ${identity.backend} and ${identity.shards} shards, ` +
-        `not with ${backend} and ${shards}; these cannot be changed. Open it with what it was created with.`,
+        `not with ${backend} and ${shards}; these cannot be changed. Open it with the original options.`,
     );
   }
 }
 
-/** Every option there is; one that is missing here does not compile. */
+/** The names of all options. The type makes a missing one a compile error. */
 const KNOWN: Readonly<Record<keyof FileStorageOptions, true>> = {
   directory: true,
   backend: true,
@@ -249,18 +282,18 @@ function mistakesIn(options: FileStorageOptions): string[] {
     mistakes.push(`- codec: "zstd" needs ${nodesWithZstd}; this Node does not have it`);
   }
   if (shards !== undefined && !(Number.isInteger(shards) && shards >= 1 && shards <= 64)) {
-    mistakes.push(`- shards: found ${shown(shards)}, expected a whole number from 1 to 64`);
+    mistakes.push(`- shards: found ${shown(shards)}, expected an integer from 1 to 64`);
   }
   if (
     segmentBytes !== undefined &&
     !(Number.isSafeInteger(segmentBytes) && segmentBytes >= SEGMENT_BYTES_MIN)
   ) {
     mistakes.push(
-      `- segmentBytes: found ${shown(segmentBytes)}, expected a whole number from ${SEGMENT_BYTES_MIN}`,
+      `- segmentBytes: found ${shown(segmentBytes)}, expected an integer of at least ${SEGMENT_BYTES_MIN}`,
     );
   }
   if (reserveBytes !== undefined && !(Number.isSafeInteger(reserveBytes) && reserveBytes >= 0)) {
-    mistakes.push(`- reserveBytes: found ${shown(reserveBytes)}, expected a whole number from 0`);
+    mistakes.push(`- reserveBytes: found ${shown(reserveBytes)}, expected an integer of at least 0`);
   }
   return [...mistakes, ...mistakesInScrub(options)];
 }
@@ -271,13 +304,13 @@ function mistakesInScrub({ scrubIntervalMs, scrubBytesPerSecond }: FileStorageOp
     Number.isSafeInteger(value) && value >= least && value <= most;
   if (scrubIntervalMs !== undefined && !isWithin(scrubIntervalMs, 0, SCRUB_INTERVAL_MS_MAX)) {
     mistakes.push(
-      `- scrubIntervalMs: found ${shown(scrubIntervalMs)}, expected a whole number from 0 to ${SCRUB_INTERVAL_MS_MAX}`,
+      `- scrubIntervalMs: found ${shown(scrubIntervalMs)}, expected an integer from 0 to ${SCRUB_INTERVAL_MS_MAX}`,
     );
   }
   const bytesMax = Number.MAX_SAFE_INTEGER;
   if (scrubBytesPerSecond !== undefined && !isWithin(scrubBytesPerSecond, 1024, bytesMax)) {
     mistakes.push(
-      `- scrubBytesPerSecond: found ${shown(scrubBytesPerSecond)}, expected a whole number from 1024`,
+      `- scrubBytesPerSecond: found ${shown(scrubBytesPerSecond)}, expected an integer of at least 1024`,
     );
   }
   return mistakes;

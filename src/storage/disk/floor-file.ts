@@ -3,15 +3,21 @@ import type { GroupId } from '../../raft/identity.ts';
 import type { LogFloor } from '../contract.ts';
 import { readRecordFile, replaceRecordFile } from './record.ts';
 
-/** A group's floor, and what was known of its blocks when the floor was written. */
+/**
+ * A group's floor (compaction point) as stored on disk, with the range of its block numbers at the time of
+ * writing.
+ */
 export interface FloorRecord extends LogFloor {
-  /** Of the blocks that are still part of the log. */
+  /** The lowest number of a block that is still part of the log. */
   readonly lowestNumber: number;
-  /** The highest block that was durable. */
+  /** The highest number of a block that was durable. */
   readonly durableNumber: number;
 }
 
-/** @returns null when the group never had one; `damaged` when it is there and cannot be read. */
+/**
+ * @returns null if the group has no floor (compaction point) file, and `damaged` if the file exists but is
+ *   invalid.
+ */
 export async function readFloor(
   disk: Disk,
   directory: string,

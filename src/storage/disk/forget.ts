@@ -4,18 +4,18 @@ import type { FileStorageSettings } from './file-storage-settings.ts';
 import { type IdentityRecord, writeIdentity } from './identity-file.ts';
 import { eraseShard } from './scan-shard.ts';
 
-/** What stands beside the folders of shards and snapshots; with the names that they are written under first. */
+/** Matches the metadata files next to the shard and snapshot folders, including their temporary names. */
 const FILES = /^(hard-state-[12]|mark|floor-[^~]+~?)$/;
 const SNAPSHOTS = /^snapshots-/;
 
 /**
- * Makes a storage that is to be forgotten one that was just created. The new identity comes first: with boot 0,
- * which no storage that was ever opened has, it says that whatever else is there is of another. So a
- * crash leaves the old storage whole, or one that is emptied before it is opened. Were anything of the
- * old one removed first, it might be opened again as if it had never voted.
+ * Wipes a storage, leaving it as if newly created. The new identity is written first, with boot number 0. No
+ * opened storage has that number, so it marks all other files as left over from the old incarnation. A crash
+ * therefore leaves either the old storage intact, or one whose wipe is completed at the next open. If any old
+ * data were deleted first, the old incarnation could be reopened as if it had never voted.
  *
- * @param identity - that of the storage to be, with boot 0. It may stand there from an attempt that a crash
- *   ended; it is written again, since what a process before this one renamed may be in the cache only.
+ * @param identity - The new identity, with boot number 0. An attempt interrupted by a crash may already have
+ *   written it. It is written again because an earlier process's rename may exist only in the page cache.
  */
 export async function forgetStorage(settings: FileStorageSettings, identity: IdentityRecord): Promise<void> {
   const { directory, doors, shards } = settings;
@@ -32,7 +32,9 @@ export async function forgetStorage(settings: FileStorageSettings, identity: Ide
   await removeFiles(disk, directory, FILES);
 }
 
-/** The folder stays: an empty one is as good as none. */
+/**
+ * Deletes the matching files in a folder. The folder itself stays, since an empty one is equivalent to none.
+ */
 async function removeFiles(disk: Disk, folder: string, names: RegExp): Promise<void> {
   for (const name of await disk.list(folder)) if (names.test(name)) await disk.remove(`${folder}/${name}`);
   await disk.syncDirectory(folder);

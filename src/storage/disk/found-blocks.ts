@@ -4,8 +4,8 @@ import type { StoredBlock } from './stored-block.ts';
 import type { StrayBytes } from './stray-bytes.ts';
 
 /**
- * What the scan of one shard found, by group. A group's blocks are forgotten once its log is open: from then
- * on it keeps account of its own, and most of these will be compacted away.
+ * The blocks found by the scan of one shard, by group. A group's blocks are released once its log is open,
+ * because the log then tracks its own blocks and most of these will be compacted away.
  */
 export class FoundBlocks {
   readonly stray: StrayBytes;
@@ -35,14 +35,16 @@ export class FoundBlocks {
     return this.#byGroup.get(group) ?? [];
   }
 
-  /** The whole ones of a group, in the order of their numbers. */
+  /** Returns a group's intact blocks in number order. */
   wholeOf(group: GroupId): StoredBlock[] {
     return this.of(group)
       .filter((block) => block.intact)
       .sort((a, b) => a.header.number - b.header.number);
   }
 
-  /** Those that make up the log, in order, by the numbers that a verdict gives. */
+  /**
+   * Returns the blocks that make up a group's log, in order, given their numbers from the recovery verdict.
+   */
   liveOf(group: GroupId, numbers: readonly number[]): StoredBlock[] {
     const live = new Set(numbers);
     return this.wholeOf(group).filter(({ header }) => live.has(header.number));

@@ -14,63 +14,76 @@ import { checkBlock, entriesOf, type StoredBlock } from './stored-block.ts';
 import { TermRuns } from './term-runs.ts';
 
 /**
- * Before anything is promised on what was found: a block above every number ever seen, that voids what
- * was cut. Were a cut block's number taken again without it, a later scan could not tell the two apart.
+ * Describes the open record: the first block written after a log is opened, before anything is acknowledged.
+ * Its number is above every number seen so far, and it voids the blocks that recovery discarded. Without it a
+ * discarded block's number could be reused, and a later scan could not distinguish the two blocks.
  */
 export interface OpenRecord {
   readonly cutFrom: Index;
   readonly voidFrom: number;
 }
 
-/** What a log asks of the shard it lives in. */
+/** The operations that a log needs from its shard. */
 export interface LogShard {
   readonly backend: Backend;
   readonly work: Work;
-  /** What the checksums of the storage's blocks begin with. */
+  /** The initial value of the storage's block checksums. */
   readonly seed: number;
   submit(log: GroupLog, request: WriteRequest): Promise<void>;
   submitRepair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null>;
-  /** Why everything fails from now on; null while all is well. */
+  /** The error that poisoned the storage, or null while it is healthy. */
   readonly failure: StorageFailed | null;
   fail(what: string, cause: unknown): StorageFailed;
-  /** What concerns one log ends the use of that one alone. */
+  /** True if several groups share the storage. A failed read then fails only the affected log. */
   readonly isShared: boolean;
-  /** An error, and nothing more. */
+  /** Creates a `StorageFailed` error without poisoning the storage. */
   failureOf(what: string, cause: unknown): StorageFailed;
 }
 
-/** The log of one group in an open storage: the shard's writer moves its cursors. */
+/**
+ * The log of one group in an open storage. The shard's writer updates its public fields as writes become
+ * durable.
+ */
 export class GroupLog implements LogStorage {
   readonly group: GroupId;
   readonly recovered: RecoveredLog;
-  /** Shard and group, for an operator. */
+  /** Names the shard and group in messages for an operator. */
   readonly place: string;
   readonly blocks: LiveBlocks<StoredBlock>;
-  /** Else a snapshot stands in for it, until the next one is written. */
+  /**
+   * False while the log starts at a snapshot instead of at the floor (compaction point) stored on disk.
+   * Writing the next floor makes it true again.
+   */
   isFloorOnDisk: boolean;
   readonly #shard: LogShard;
-  /** The log's terms up to the first entry that is missing, and the hard state, once everything handed over is written. */
+  /**
+   * The log's terms, up to the first missing entry, as they will be once all submitted writes are done.
+   * `#queuedHardState` is the matching hard state.
+   */
   #queued: TermRuns;
   #queuedHardState: HardState;
-  /** Whether anything will still be missing then. */
+  /** Whether entries will still be missing once all submitted writes are done. */
   #isQueuedDamaged: boolean;
-  /** null once it is written. A damaged log is left as it is until something is to be written. */
+  /**
+   * The open record that still has to be written, or null once it is. A damaged log is left unchanged on disk
+   * until its first write.
+   */
   openRecord: OpenRecord | null;
-  /** As of the last block submitted, whether that entry is held or not. */
+  /** The end of the log as of the last submitted block, even if that entry is missing. */
   end: LogEnd;
   hardState: HardState;
   floor: LogFloor;
   nextNumber: number;
   durableNumber: number;
-  /** What could not be read since it was opened. */
+  /** The blocks that turned out to be unreadable since the log was opened. */
   readonly damaged = new Set<StoredBlock>();
-  /** Why this log alone fails; null while it does not. */
+  /** The error that failed this log but not the rest of the storage, or null if there is none. */
   #ownFailure: StorageFailed | null = null;
   #tellFailed: (failure: StorageFailed) => void = () => {};
   readonly failed = new Promise<StorageFailed>((resolve) => {
     this.#tellFailed = resolve;
   });
-  /** What was handed over last ends last. */
+  /** The most recently submitted operation. Operations finish in order, so it finishes last. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -103,7 +116,7 @@ export class GroupLog implements LogStorage {
     this.#isQueuedDamaged = opened.recovered.damage !== null;
   }
 
-  /** Why it fails from now on; null while all is well. */
+  /** The error that failed this log or the whole storage, or null while both are healthy. */
   get failure(): StorageFailed | null {
     return this.#shard.failure ?? this.#ownFailure;
   }
@@ -112,7 +125,9 @@ export class GroupLog implements LogStorage {
     return this.#ownFailure !== null && this.#shard.failure === null;
   }
 
-  /** Whether its entries may be written again elsewhere: a log that lacks anything is left as it was found. */
+  /**
+   * Whether the log's entries may be moved to newer files. A failed or damaged log is left as it was found.
+   */
   get isMovable(): boolean {
     const isAsFound = this.openRecord !== null && this.recovered.damage !== null;
     return this.failure === null && this.isFloorOnDisk && !isAsFound && this.holes().length === 0;
@@ -144,18 +159,21 @@ export class GroupLog implements LogStorage {
     return this.hold(this.#shard.submitRepair(this, entries));
   }
 
-  /** It is not idle before this has ended. */
+  /** Registers `work` as the log's latest operation, so that `idle` waits for it. */
   hold<T>(work: Promise<T>): Promise<T> {
     this.#last = work;
     return work;
   }
 
-  /** Everything handed over so far is durable, or rejected. */
+  /** Resolves once every operation submitted so far is durable or rejected. */
   async idle(): Promise<void> {
     await this.#last.catch(() => {});
   }
 
-  /** It is durable; what was handed over meanwhile is not. */
+  /**
+   * Updates the queued state after a repair has become durable. Writes submitted in the meantime are still
+   * pending.
+   */
   onRepaired(recovered: RecoveredLog): void {
     if (!this.#isQueuedDamaged) return;
     const { floorIndex: index, floorTerm: term } = this.#queued;
@@ -163,7 +181,10 @@ export class GroupLog implements LogStorage {
     this.#isQueuedDamaged = recovered.damage !== null;
   }
 
-  /** None where the end is missing: what stands before it has to be written anew. */
+  /**
+   * Returns the holes in the log. A log whose tail was lost has none, because everything from its first
+   * missing entry on must be written again.
+   */
   holes(): LogHole[] {
     if (this.openRecord !== null && this.openRecord.cutFrom <= this.end.index) return [];
     return this.blocks.gaps({ floorIndex: this.floor.index, lastIndex: this.end.index }).filter(isHole);
@@ -178,7 +199,7 @@ export class GroupLog implements LogStorage {
       if (block !== null && (ahead === null || (ahead.size > 0 && !ahead.has(block.block)))) {
         const range = { from: index, to, bytesMax: bytesMax - bytes };
         ahead = await readAhead((at) => this.#blockOf(at), range, this.#shard.backend);
-        // It may be gone by now, or stand elsewhere.
+        // Look the block up again: it may have been removed or moved during the read.
         block = this.#blockOf(index);
       }
       if (block === null) {
@@ -188,7 +209,7 @@ export class GroupLog implements LogStorage {
       const found = await this.#entriesOf(block, index, ahead?.get(block.block));
       if (found === null) {
         if (entries.length > 0) return entries;
-        // It may stand elsewhere now.
+        // The entry may have moved to another block, so look it up again.
         continue;
       }
       for (const entry of found) {
@@ -208,9 +229,14 @@ export class GroupLog implements LogStorage {
     return this.blocks.termAt(index);
   }
 
-  /** Reads a block for no one. @returns false when the storage has failed, or fails since it is not what was written. */
+  /**
+   * Verifies a block for the scrub without decoding it.
+   *
+   * @returns false if the log or storage has already failed, or fails now because the block is corrupt.
+   */
   async check({ block, firstIndex, lastIndex }: LiveBlock<StoredBlock>): Promise<boolean> {
-    // Its first entries may lie below the floor, and its last ones may have been cut.
+    // The block's first entries may be compacted and its last ones truncated, so pick an index that should
+    // still be live.
     const index = Math.min(Math.max(firstIndex, this.floor.index + 1), lastIndex);
     if (this.#blockOf(index)?.block !== block) return this.failure === null;
     return this.#unlessGone(block, index, () => checkBlock(block, this.#shard)).then(
@@ -219,17 +245,23 @@ export class GroupLog implements LogStorage {
     );
   }
 
-  /** What is missing must be durable before anything behind it may be overwritten. */
+  /**
+   * Rejects a write to a damaged log unless the hard state records that entries are missing. That record must
+   * be durable before entries after the damage are overwritten.
+   */
   #mistakeInForgetting({ hardState }: WriteRequest): string | null {
     if (!this.#isQueuedDamaged || (hardState ?? this.#queuedHardState).missing !== undefined) return null;
-    return 'a write to a damaged log whose hard state does not say that entries are missing';
+    return 'a write to a damaged log needs a hard state that records the missing entries';
   }
 
-  /** A write that begins at or before a hole, or replaces the log; at a lost end, any does. */
+  /**
+   * Whether a write ends the damaged state, by starting at or before the first hole or by replacing the log.
+   * If the tail was lost, any write does.
+   */
   #endsDamage({ cutFrom, entries, floor }: WriteRequest): boolean {
     if (this.recovered.damage?.end === null) return true;
     if (entries.length > 0 || cutFrom !== undefined) return true;
-    // One that the log does not hold takes the place of all of it, what is missing included.
+    // A compaction point that the log does not contain replaces the whole log, including its holes.
     return floor !== undefined && this.#queued.termAt(floor.index) !== floor.term;
   }
 
@@ -237,7 +269,10 @@ export class GroupLog implements LogStorage {
     return index > this.floor.index ? this.blocks.find(index) : null;
   }
 
-  /** null when the block had to go while it was being read: then its bytes say nothing of the disk. */
+  /**
+   * Reads a block's entries. Returns null if the block was removed during the read, in which case a read
+   * error does not indicate damage.
+   */
   #entriesOf(
     { block }: LiveBlock<StoredBlock>,
     index: Index,
@@ -246,7 +281,10 @@ export class GroupLog implements LogStorage {
     return this.#unlessGone(block, index, () => entriesOf(block, this.#shard, ahead));
   }
 
-  /** null when the block does not hold `index` any more: that was compacted or cut away meanwhile, or moved. */
+  /**
+   * Runs a read of `block`, and fails the log or storage if it throws. Returns null instead if the block no
+   * longer holds `index`, because the entry was compacted, truncated or moved in the meantime.
+   */
   async #unlessGone<T>(block: StoredBlock, index: Index, body: () => Promise<T>): Promise<T | null> {
     const { header } = block;
     if (this.failure !== null) throw this.failure;

@@ -7,7 +7,7 @@ import type { HardStateFiles } from './hard-state-file.ts';
 import type { MarkFile } from './mark-file.ts';
 import type { IntactBlock, Records } from './recover.ts';
 
-/** Where the records of a storage are found. */
+/** The directory and open metadata files from which a group's recovery records are read. */
 export interface RecordPlaces {
   readonly disk: Disk;
   readonly directory: string;
@@ -16,7 +16,7 @@ export interface RecordPlaces {
   readonly marks: MarkFile;
 }
 
-/** The groups of which anything is there, sorted; `shards` is what was found in each. */
+/** Returns the groups that have any data on disk, sorted. `shards` holds the scan result of each shard. */
 export function groupsIn(
   { hardStates, marks }: Pick<RecordPlaces, 'hardStates' | 'marks'>,
   shards: readonly { readonly found: FoundBlocks }[],
@@ -25,7 +25,10 @@ export function groupsIn(
   return [...new Set([...hardStates.groups, ...marks.groups, ...found])].sort();
 }
 
-/** What a directory shows of one group, as `recover` takes it, and its floor; null when that is damaged too. */
+/**
+ * Collects one group's on-disk state as input for `recover`. Also returns the floor (compaction point), which
+ * is null if it is absent or damaged.
+ */
 export async function readRecords(
   group: GroupId,
   { disk, directory, seed, hardStates, marks }: RecordPlaces,
@@ -33,7 +36,7 @@ export async function readRecords(
 ): Promise<{ readonly records: Records; readonly floor: FloorRecord | null }> {
   const mark = marks.find(group);
   const record = await readFloor(disk, directory, group, seed);
-  // The mark says that there was a floor, or one further on.
+  // The floor file is lost or stale if the durability watermark records a later compaction.
   const isLost = record !== 'damaged' && (record?.lowestNumber ?? 0) < mark.lowestNumber;
   const floor = isLost ? 'damaged' : record;
   const records: Records = {
@@ -46,7 +49,10 @@ export async function readRecords(
   return { records, floor: floor === 'damaged' ? null : floor };
 }
 
-/** Field by field: a log may have a million blocks, and a spread object takes several times as long, and as much memory. */
+/**
+ * Copies the header fields that recovery needs, one by one. A log may have a million blocks, and object
+ * spread would take several times the time and memory.
+ */
 function factsOf(header: BlockHeader): IntactBlock {
   return {
     intact: true,

@@ -16,35 +16,42 @@ interface Slot {
 type Held = Slot | 'damaged' | null;
 
 /**
- * Term and vote of every group, in two files. A new one is written and synced in one file, then in the
- * other: a crash can tear at most one of them, and then the other is the one that was acknowledged. Of
- * two valid ones the higher number wins.
+ * Stores the term and vote of every group in two files. Each update is written and synced in one file, then
+ * in the other. A crash can tear at most one copy, and the other then holds what was acknowledged. If both
+ * copies are valid, the one with the higher sequence number wins.
  *
- * The number's parity says which file goes first, so that it is always the one that was last the time
- * before. Only that one can be other than it reads (its sync may have failed, and the cache still show
- * what the disk never got); written first, it leaves the sure one untouched until it is sure itself.
+ * The parity of the sequence number selects the file that is written first, which is always the one written
+ * last in the previous update. Only that file can differ on disk from how it reads: its sync may have failed
+ * while the page cache still shows the new data. Writing it first leaves the reliable copy untouched until
+ * this one is durable too.
  */
 export class HardStateFiles {
-  /** null when both files are lost; then nothing is written. */
+  /** The two files, or null if both are lost, in which case nothing can be written. */
   readonly #copies: readonly [SlotFile, SlotFile] | null;
   readonly #slots: Held[] = [];
-  /** The number to go on from, slot by slot. */
+  /** The current sequence number of each slot. The next update uses one more. */
   readonly #numbers: number[] = [];
   #writing: Promise<void> = Promise.resolve();
-  /** To be written next, together. */
+  /** The indexes of the slots that the next write will persist together. */
   #waiting: number[] = [];
 
   private constructor(copies: readonly [SlotFile, SlotFile] | null) {
     this.#copies = copies;
   }
 
-  /** Whether at least one of the files is there: both are made before a storage's identity is. */
+  /**
+   * Whether at least one of the two files exists. Both are created before the identity file, so an existing
+   * storage should have them.
+   */
   static async exist(disk: Disk, directory: string): Promise<boolean> {
     const names = await disk.list(directory);
     return hardStateNames.some((name) => names.includes(name));
   }
 
-  /** Makes what is missing; the caller syncs the folder. Changes nothing that is there. */
+  /**
+   * Opens both files, creating any that is missing, and changes no existing data. The caller must sync the
+   * directory.
+   */
   static async open(disk: Disk, directory: string, seed: number): Promise<HardStateFiles> {
     const first = await SlotFile.open(disk, `${directory}/${hardStateNames[0]}`, seed);
     const second = await SlotFile.open(disk, `${directory}/${hardStateNames[1]}`, seed).catch(
@@ -63,36 +70,45 @@ export class HardStateFiles {
     return files;
   }
 
-  /** Both files are missing, and are not made anew: of no group is it known how it voted. */
+  /**
+   * Returns an instance for a storage that has lost both files. They are not recreated, and every group's
+   * vote counts as unknown.
+   */
   static lost(): HardStateFiles {
     const files = new HardStateFiles(null);
     files.#slots.push('damaged');
     return files;
   }
 
-  /** Groups with a hard state that can be read. */
+  /** The groups that have a readable hard state. */
   get groups(): GroupId[] {
     return this.#slots.flatMap((slot) => (isSlot(slot) ? [slot.group] : []));
   }
 
-  /** Nothing was ever written, or nothing that was ever told. */
+  /** True if no hard state was ever written, or none was ever acknowledged. */
   get isEmpty(): boolean {
     return this.#slots.every((slot) => slot === null);
   }
 
-  /** A slot damaged in both files does not say whose it was, so it may be any group's that has none. */
+  /**
+   * Looks up a group's hard state. A slot damaged in both files could belong to any group without a readable
+   * slot, so all such groups report `damaged`.
+   */
   find(group: GroupId): FoundHardState {
     const slot = this.#slots[this.#placeOf(group)];
     if (isSlot(slot)) return { kind: 'found', hardState: slot.hardState };
     return this.#slots.includes('damaged') ? { kind: 'damaged' } : { kind: 'none' };
   }
 
-  /** Makes what was read durable in both files, before anyone relies on it. */
+  /** Rewrites the loaded hard states durably to both files. Call it before relying on them. */
   settle(): Promise<void> {
     return this.#enqueue(this.groups.map((group) => this.#placeOf(group)));
   }
 
-  /** Durable when it resolves; what is handed over while others are being written shares the next syncs. */
+  /**
+   * Writes a group's hard state, which is durable when the promise resolves. Updates submitted during another
+   * write share the next syncs.
+   */
   write(group: GroupId, hardState: HardState): Promise<void> {
     const place = this.#placeOf(group);
     this.#slots[place] = { group, number: 0, hardState };
@@ -131,7 +147,7 @@ export class HardStateFiles {
     }
   }
 
-  /** The next free one for a group that has none. */
+  /** Returns the index of a group's slot, or the next free index if it has none. */
   #placeOf(group: GroupId): number {
     const place = this.#slots.findIndex((slot) => isSlot(slot) && slot.group === group);
     return place === -1 ? this.#slots.length : place;
@@ -150,11 +166,15 @@ function isSlot(held: Held | undefined): held is Slot {
 function better([a, b]: readonly [Held, Held]): Held {
   if (isSlot(a)) return isSlot(b) && b.number > a.number ? b : a;
   if (isSlot(b)) return b;
-  // Number 1 goes to the second only once it is durable in the first: nothing there, and it was never told.
+  // The first update reaches the second file only after it is durable in the first. If the second is blank,
+  // it was never acknowledged.
   return b === null ? null : 'damaged';
 }
 
-/** Odd numbers begin with the first file. The next one begins with whichever file is not sure. */
+/**
+ * Chooses a slot's sequence number so that the next update starts with the file whose durability is
+ * uncertain. Odd numbers start with the first file.
+ */
 function numberToGoOnFrom([a, b]: readonly [Held, Held]): number {
   const highest = Math.max(isSlot(a) ? a.number : 0, isSlot(b) ? b.number : 0);
   if (isSlot(a) && isSlot(b) && a.number === b.number) return highest;

@@ -3,33 +3,45 @@ import type { Disk } from '../../doors/disk.ts';
 import type { ClusterId, Incarnation, NodeId } from '../../raft/identity.ts';
 import { readRecordFile, replaceRecordFile } from './record.ts';
 
-/** 1 had configurations without an id and without the incarnations that were replaced. */
+/** The on-disk format version. In version 1, configurations had no id and no list of retired incarnations. */
 export const FORMAT_VERSION = 2;
 const NAME = 'identity';
-/** The identity names the storage, so its own checksum cannot begin with that name. */
+/**
+ * The identity file uses a fixed checksum seed, because the seed of all other files is derived from its
+ * content.
+ */
 const SEED = 0;
 
-/** Who a directory is, replaced as a whole each time the storage is opened. */
+/**
+ * The content of the identity file, which says which replica a directory belongs to. The file is replaced
+ * atomically on every open.
+ */
 export interface IdentityRecord {
   readonly format: number;
   readonly id: NodeId;
   readonly incarnation: Incarnation;
-  /** Grows by one at every open. 0 while the storage is being rid of what another left there. */
+  /**
+   * The boot number, incremented on every open. It is 0 while a previous incarnation's data is being wiped or
+   * quarantined.
+   */
   readonly boot: number;
   readonly clusterId: ClusterId | null;
   readonly shards: number;
   readonly backend: 'files' | 'level';
-  /** There when this began in the place of a storage whose promises were lost (put-aside.ts). */
+  /** Present if this storage was started empty after its predecessor was quarantined (see put-aside.ts). */
   readonly putAside?: {
-    /** In this directory. */
+    /** The name of the subfolder that holds the quarantined data. */
     readonly folder: string;
     readonly why: string;
-    /** Nothing of the old storage is left here. */
+    /** True once all of the old storage has been moved into the folder. */
     readonly isMoved: boolean;
   };
 }
 
-/** What all other checksums of a storage begin with, so that a file or block of another storage is none of its own. */
+/**
+ * Derives the seed of a storage's checksums from its incarnation, so that files and blocks of another storage
+ * fail verification.
+ */
 export function seedOf(incarnation: Incarnation): number {
   return crc32(Buffer.from(incarnation, 'latin1'));
 }

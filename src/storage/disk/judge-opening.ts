@@ -5,35 +5,46 @@ import { judgeBeforeSnapshot, judgeWithoutSnapshot } from './lost-snapshot.ts';
 import type { Records, Verdict } from './recover.ts';
 import type { StoredBlock } from './stored-block.ts';
 
-/** What the disk shows of one group. */
+/** One group's on-disk state, as input for `classifyLog`. */
 export interface FoundGroup {
   readonly records: Records;
-  /** What `recover` makes of them. */
+  /** The result of calling `recover` on `records`. */
   readonly verdict: Verdict;
-  /** null also when it is damaged. */
+  /** The stored floor (compaction point), or null if it is absent or damaged. */
   readonly floor: FloorRecord | null;
-  /** The blocks that make up the log, in order, by the numbers that a verdict gives. */
+  /** Returns the blocks that make up the log, in order, given their numbers from a verdict. */
   liveOf(numbers: readonly number[]): readonly StoredBlock[];
-  /** The newest whole snapshot, null for none; undefined where a floor is taken at its word. */
+  /**
+   * The newest intact snapshot, or null if there is none. If undefined, the floor (compaction point) is
+   * trusted without checking for its snapshot.
+   */
   readonly snapshot: SnapshotMeta | null | undefined;
-  /** The last entry of a damaged snapshot that is newer than the newest whole one; null when there is none. */
+  /**
+   * Returns the last log position of a damaged snapshot that is newer than the newest intact one, or null if
+   * there is none.
+   */
   damagedAhead(): LogPosition | null;
-  /** The newest whole snapshot; asked for only where it matters, since that reads all of it. */
+  /** Finds the newest intact snapshot. This reads the whole snapshot, so it is only called when needed. */
   latest(): Promise<SnapshotMeta | null>;
 }
 
-/** How a log is opened: what blocks, floor and snapshots mean together. */
+/**
+ * How a log should be opened, taking its blocks, its floor (compaction point) and its snapshots into account.
+ */
 export interface Judgement {
   readonly verdict: Verdict;
-  /** Where the log begins: the floor on the disk, or the snapshot that stands in for it. */
+  /** Where the log starts: the compaction point stored on disk, or the snapshot that is used in its place. */
   readonly floor: FloorRecord | null;
-  /** What the log lacks, and needs no more; null when that is nothing. */
+  /** The missing entries that a snapshot covers, or null if there are none. */
   readonly covered: Covered | null;
-  /** The floor on the disk, whose snapshot is lost; null when it stands. */
+  /** The compaction point stored on disk if its snapshot is lost, and null otherwise. */
   readonly lostFloor: FloorRecord | null;
 }
 
-/** A snapshot may make up for what blocks lack; or be what is lacking itself. */
+/**
+ * Refines the verdict on a log's blocks using its snapshots. A snapshot may cover missing entries, or may
+ * itself be missing or damaged.
+ */
 export async function judgeOpening(found: FoundGroup): Promise<Judgement> {
   const { records, verdict, floor, snapshot } = found;
   const asFound: Judgement = { verdict, floor, covered: null, lostFloor: null };

@@ -10,10 +10,10 @@ import { replay } from './replay.ts';
 import type { StoredBlock } from './stored-block.ts';
 
 /**
- * The latest configuration that can still be read of a log which is not to be opened: who else there is. Only to be
- * told by; it may be older than one that is lost.
+ * Returns the latest configuration that is still readable in a log that cannot be opened, to find out which
+ * other members exist. It is only a hint, because a newer configuration may be lost.
  *
- * @param found - the log's whole blocks, in the order of their numbers.
+ * @param found - The log's intact blocks, in number order.
  */
 export async function latestReadable(
   {
@@ -46,8 +46,9 @@ export async function latestReadable(
 }
 
 /**
- * As if no block were ahead of it. The vote comes first, so that this is no object of the shape of others: V8 would box the
- * terms of all that begin with one, since this does not fit a small integer.
+ * A hard state whose term no block can exceed. `votedFor` comes first to give this object its own V8 shape.
+ * Its term is not a small integer, so sharing a shape would make V8 box the terms of all objects that start
+ * with `term`.
  */
 const ofAnyTerm = {
   kind: 'found',

@@ -2,22 +2,24 @@ import type { Index, Term, TermRun } from '../../raft/log/entry.ts';
 import type { LogHole, LogPosition } from '../contract.ts';
 import type { BlockHeader } from './block-header.ts';
 
-/** What of a block says which entries it brings. */
+/** The header fields that determine which log entries a block provides. */
 export type ReplayedHeader = Pick<
   BlockHeader,
   'number' | 'firstIndex' | 'entryCount' | 'runs' | 'predecessor' | 'repairs'
 >;
 
-/** Entries `firstIndex` .. `lastIndex` of a block, both inclusive, that are part of the log, or may be. */
+/**
+ * A piece of a block: its entries `firstIndex` .. `lastIndex` inclusive, which are or may be part of the log.
+ */
 export interface LiveBlock<B extends { readonly header: ReplayedHeader }> {
   readonly block: B;
   readonly firstIndex: Index;
   readonly lastIndex: Index;
-  /** The last age in which they were part of the log for sure. */
+  /** The last epoch in which these entries were certainly part of the log. See `LiveBlocks`. */
   readonly age: number;
 }
 
-/** Entries that no block gives. `anchor` is null where nothing tells their terms. */
+/** A range of entries that no block provides. `anchor` is null if no known term identifies them. */
 export interface Gap {
   readonly from: Index;
   readonly to: Index;
@@ -28,38 +30,42 @@ export function isHole(gap: Gap): gap is Gap & LogHole {
   return gap.anchor !== null;
 }
 
-/** The last entry before the first that is missing. */
+/** Returns the index just before the first gap, or the last index of the log if there is no gap. */
 export function lastBefore(gaps: readonly { readonly from: Index }[], end: { readonly index: Index }): Index {
   const [first] = gaps;
   return first === undefined ? end.index : first.from - 1;
 }
 
 /**
- * Which block holds which entry of a log: pieces of blocks in the order of their indexes.
+ * Maps the entries of a log to the blocks that hold them, as a list of block pieces in index order.
  *
- * Blocks that are lost may have cut the log, and nobody knows how deep: what was held before them is in doubt, and
- * another *age* begins. But the block after them names the last entry of the log that it was written upon, and later
- * ones bring entries of that log. By Log Matching (paper 5.3) two logs with an entry of the same index and term agree
- * up to it; and all entries of one term come from one leader, which only appends. So an entry in doubt is
- * part of the log, with all that stood before it in its age, if its term is that of the next entry known above it.
+ * Lost blocks may have truncated the log to an unknown depth. Every piece from before a loss therefore
+ * becomes uncertain, and a new *epoch* starts. However, the next block records the last entry of the log it
+ * was appended to, and later blocks add entries of that log. By Log Matching (paper 5.3), two logs with an
+ * entry of the same index and term agree up to it, and all entries of one term come from one leader, which
+ * only appends. So if an uncertain entry has the same term as the next known entry above it, it is part of
+ * the log, and so is everything before it in its epoch.
  */
 export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   #pieces: LiveBlock<B>[] = [];
   #age = 0;
-  /** Of this age, in order: entries that no block gives, whose terms are known all the same. */
+  /**
+   * The entries of the current epoch whose index and term are known although no block provides them, in
+   * order.
+   */
   #named: LogPosition[] = [];
-  /** The log has this entry, whatever becomes of its blocks: it is committed. */
+  /** An entry known to be committed, which is therefore in the log whatever happens to the blocks. */
   #committed: LogPosition | null;
-  /** Some piece is in doubt, and nothing above it is known. */
+  /** True if some piece is uncertain and no entry above it is known. */
   #isUnanchored = false;
   #hasDoubts = false;
 
-  /** @param committed - an entry that the log has for sure, though blocks may not give it. */
+  /** @param committed - An entry that is certainly in the log, even if no block provides it. */
   constructor(committed: LogPosition | null = null) {
     this.#committed = committed;
   }
 
-  /** A block cuts at its first index, then brings its entries. */
+  /** Applies a normal block: truncates the log at the block's first index, then appends its entries. */
   add(block: B): void {
     const { firstIndex, entryCount } = block.header;
     const hasCut = this.cutFrom(firstIndex);
@@ -69,7 +75,10 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     if (this.#hasDoubts && (hasCut || this.#isUnanchored)) this.#settleDoubts();
   }
 
-  /** A repair takes its place, whatever in doubt stands there, and leaves the rest. */
+  /**
+   * Applies a repair block: its entries replace any pieces in their range, and the rest of the log is
+   * unchanged.
+   */
   fill(block: B): void {
     const { firstIndex, entryCount } = block.header;
     const lastIndex = firstIndex + entryCount - 1;
@@ -77,7 +86,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     const to = this.#positionOf((piece) => piece.firstIndex > lastIndex);
     const [lowest, highest] = [this.#pieces[from], this.#pieces[to - 1]];
     const placed: LiveBlock<B>[] = [{ block, firstIndex, lastIndex, age: this.#age }];
-    // Of all in its place only the first and the last may reach beyond it; they may be one.
+    // Only the first and last overlapping pieces, which may be the same one, can extend beyond the repair.
     if (lowest !== undefined && lowest.firstIndex < firstIndex) {
       placed.unshift({ ...lowest, lastIndex: firstIndex - 1 });
     }
@@ -88,7 +97,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     if (this.#hasDoubts) this.#settleDoubts();
   }
 
-  /** @returns whether there was anything from there on. */
+  /** Truncates the log from `index` on, and returns whether anything was removed. */
   cutFrom(index: Index): boolean {
     let hasCut = (this.#named.at(-1)?.index ?? 0) >= index;
     if (hasCut) this.#named = this.#named.filter((position) => position.index < index);
@@ -105,7 +114,10 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     return hasCut;
   }
 
-  /** Blocks are lost here. After them the log ended with `end`; term 0 says that its term is not known. */
+  /**
+   * Records that blocks are missing at this point of the replay. After them the log ended at `end`; term 0
+   * means that the term is unknown.
+   */
   lose(end: LogPosition): void {
     this.#age += 1;
     this.#named = [];
@@ -113,25 +125,29 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     this.name(end);
   }
 
-  /** The log has this entry, though no block may give it. */
+  /** Records that the log contains an entry with this index and term, even if no block provides it. */
   name({ index, term }: LogPosition): void {
     if (term > 0) this.#named.push({ index, term });
     this.#settleDoubts();
   }
 
-  /** A block cannot be read any more. The log has the same entries as before, and ends with `end`. */
+  /**
+   * Removes a block that has become unreadable. Its entries become a hole, and the log still ends at `end`.
+   */
   drop(block: B, end: LogPosition): void {
     const isLast = this.#pieces.at(-1)?.block === block;
     this.#pieces = this.#pieces.filter((piece) => piece.block !== block);
     if (isLast) this.name(end);
   }
 
-  /** What stood for the log up to there is lost, and this entry of it is committed. */
+  /**
+   * Records that `entry` is committed. Used when the snapshot that replaced the log up to that entry is lost.
+   */
   commit(entry: LogPosition): void {
     this.#committed = entry;
   }
 
-  /** The piece that holds an entry; null when none does, or none for sure. */
+  /** Returns the piece that holds an entry, or null if there is none or it is uncertain. */
   find(index: Index): LiveBlock<B> | null {
     let low = 0;
     let high = this.#pieces.length - 1;
@@ -146,23 +162,26 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     return null;
   }
 
-  /** The term of an entry that is held; null when it is not. */
+  /** Returns the term of an entry that a block provides, or null otherwise. */
   termAt(index: Index): Term | null {
     const piece = this.find(index);
     return piece === null ? null : termIn(piece, index);
   }
 
-  /** Also of an entry that is only named. */
+  /** Like `termAt`, but also covers missing entries whose term is known. */
   knownTermAt(index: Index): Term | null {
     return this.termAt(index) ?? this.#known().find((position) => position.index === index)?.term ?? null;
   }
 
-  /** What is held for sure, in the order of indexes. */
+  /** Returns the pieces that are certainly part of the log, in index order. */
   held(): LiveBlock<B>[] {
     return this.#pieces.filter(({ age }) => age === this.#age);
   }
 
-  /** What is missing between the floor and the log's last entry. Only the last of them may be without an anchor. */
+  /**
+   * Returns the ranges missing between the compaction point and the log's last entry. Only the last range can
+   * lack an anchor.
+   */
   gaps({ floorIndex, lastIndex }: { readonly floorIndex: Index; readonly lastIndex: Index }): Gap[] {
     const gaps: Gap[] = [];
     const named = new Map(this.#known().map((position) => [position.index, position]));
@@ -179,7 +198,9 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     return gaps;
   }
 
-  /** Terms of the entries after the floor up to `lastIndex`, all of which are held. */
+  /**
+   * Returns the term runs of the entries after `floorIndex` up to `lastIndex`, all of which must be present.
+   */
   runs({ floorIndex, lastIndex }: { readonly floorIndex: Index; readonly lastIndex: Index }): TermRun[] {
     const runs: TermRun[] = [];
     for (const piece of this.held()) {
@@ -194,9 +215,10 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   }
 
   /**
-   * Forgets blocks whose entries all lie at or below the floor.
+   * Drops the pieces whose entries all lie at or below the compaction point.
    *
-   * @returns the lowest number still needed. A repair has a high one and low indexes, so it is not that of the first.
+   * @returns the lowest block number still needed. It need not be that of the first piece, because a repair
+   *   block has a high number but low indexes.
    */
   dropThrough(floorIndex: Index, nextNumber: number): number {
     this.#pieces = this.#pieces.filter(({ lastIndex }) => lastIndex > floorIndex);
@@ -212,7 +234,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     this.#hasDoubts = false;
   }
 
-  /** Entries whose terms are known without a block, in order. */
+  /** Returns the entries whose terms are known without a block, in order. */
   #known(): LogPosition[] {
     const committed = this.#committed;
     if (committed === null) return [...this.#named];
@@ -221,13 +243,16 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     return [...this.#named.filter(isBefore), committed, ...this.#named.filter(isAfter)];
   }
 
-  /** Of the first piece that is so; behind the last one when none is. */
+  /** Returns the position of the first piece that matches, or the number of pieces if none does. */
   #positionOf(isSo: (piece: LiveBlock<B>) => boolean): number {
     const position = this.#pieces.findIndex(isSo);
     return position === -1 ? this.#pieces.length : position;
   }
 
-  /** From the top down: whatever is found to be part of the log takes all of its age below it along. */
+  /**
+   * Confirms uncertain pieces, from the highest index down. Confirming one piece also confirms all lower
+   * pieces of its epoch.
+   */
   #settleDoubts(): void {
     if (this.#age === 0) return;
     const sure = new Set([this.#age]);

@@ -3,25 +3,26 @@ import type { FloorRecord } from './floor-file.ts';
 import { type Records, recover, type Verdict } from './recover.ts';
 
 /**
- * A log whose floor stands on a snapshot that is not there any more, or not whole. A floor becomes durable only after its
- * snapshot (paper 7), and no snapshot goes before a later one is there: so the disk lost it.
+ * Classifies a log whose floor (compaction point) relies on a snapshot that is missing or damaged. A floor
+ * becomes durable only after its snapshot (paper 7), and a snapshot is deleted only once a later one exists,
+ * so the disk must have lost it.
  *
- * What the snapshot held is entries that were committed, and to lack them is to have a hole in the log, from its
- * beginning or from an older snapshot on:
+ * The snapshot held committed entries. Losing it is equivalent to a hole in the log, starting at index 1 or
+ * after an older snapshot:
  *
- *     floor 7/3, blocks of 8 9            no snapshot          7 is missing, and all before it
- *                                         a snapshot of 4      5 6 7 are missing
+ *    floor 7/3, blocks of 8 9            no snapshot          1 to 7 are missing
+ *                                        a snapshot at 4      5 6 7 are missing
  *
- * The last (index, term) of the log is known, so nothing of what was promised is forgotten: the replica votes by it (5.4.1),
- * and neither campaigns nor applies. The floor names an entry that every leader's log holds (5.4.3), so whoever holds
- * that entry holds those before it (Log Matching, 5.3): they can be asked for like those of any hole, and a
- * leader's snapshot makes up for them where nobody has them.
+ * The log's last index and term are still known, so the replica can vote safely (5.4.1), but it neither
+ * campaigns nor applies entries. The floor identifies an entry that every leader's log holds (5.4.3), and any
+ * replica that holds it also holds those before it (Log Matching, 5.3). They can be requested like those of
+ * any hole, and a leader's snapshot replaces them if no replica has them.
  *
- * The floor on the disk stays: it tells which blocks count, and that its entry is committed, whether its snapshot is
- * there or not. It is judged anew at each opening, by then perhaps with a part of the hole filled.
+ * The floor on disk is kept. With or without its snapshot, it shows which blocks are live and that its entry
+ * is committed. The log is classified again on every open, possibly with part of the hole filled.
  *
- * @param snapshot - the newest whole one; null when there is none.
- * @returns null where the floor stands.
+ * @param snapshot - The newest intact snapshot, or null if there is none.
+ * @returns null if the floor's snapshot is not lost.
  */
 export function judgeWithoutSnapshot(
   records: Records,
@@ -39,13 +40,15 @@ function isLost(floor: FloorRecord, snapshot: SnapshotMeta | null): boolean {
 }
 
 /**
- * A log that ends before a snapshot which is damaged. A leader's snapshot counts as held from the moment it is durable,
- * before its floor is: the end of what was acknowledged is lost with it. A crash does not change a file that has its name,
- * since that is given once the content is synced.
+ * Classifies a log that ends before a damaged snapshot. A snapshot from a leader may be acknowledged as soon
+ * as it is durable, before the matching compaction point is written, so losing it loses the end of the
+ * acknowledged log. A crash cannot cause this, because a snapshot file gets its final name only after its
+ * content is synced.
  *
- * Nothing tells whether the entries behind the log's end were acknowledged, so this is an end that is not known.
+ * There is no way to know whether entries beyond the log's end were acknowledged, so the verdict is
+ * `tail-lost`.
  *
- * @returns null where the log reaches as far: it holds that entry, or a later term's (paper 5.4.3).
+ * @returns null if the log reaches the snapshot: it holds that entry, or one of a later term (paper 5.4.3).
  */
 export function judgeBeforeSnapshot(
   verdict: Extract<Verdict, { readonly kind: 'clean' }>,
@@ -54,6 +57,6 @@ export function judgeBeforeSnapshot(
   const { end, nextNumber } = verdict;
   if (damaged === null || end.term > damaged.term) return null;
   if (end.term === damaged.term && end.index >= damaged.index) return null;
-  const why = `the snapshot of entry ${damaged.index} is damaged, and may have stood for what the log does not hold`;
+  const why = `the snapshot at index ${damaged.index} is damaged, and may have included entries that the log does not hold`;
   return { ...verdict, kind: 'tail-lost', lost: { from: nextNumber, to: nextNumber }, why };
 }

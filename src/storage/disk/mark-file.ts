@@ -5,41 +5,43 @@ import { SlotFile } from './slot-file.ts';
 
 const IDLE_MS = 10;
 
-/** What is known durable of one group: it was acknowledged. */
+/** The durability watermark of one group: the blocks that are known to be durable and acknowledged. */
 export interface Mark {
-  /** The highest block. */
+  /** The number of the highest durable block. */
   readonly durableNumber: number;
-  /** The lowest block that the floor left alive; 0 when there was no floor. */
+  /** The lowest block number that survived the last compaction, or 0 if the log was never compacted. */
   readonly lowestNumber: number;
 }
 
 const noMark: Mark = { durableNumber: 0, lowestNumber: 0 };
 
-/** The two slots of one group. */
+/** The state of one group's two slots in the watermark file. */
 interface Slots {
   readonly group: GroupId;
-  /** The first of them. */
+  /** The index of the first of the two slots. */
   place: number;
   mark: Mark;
-  /** Which was written last, 0 or 1. */
+  /** Which of the two slots was written last, 0 or 1. */
   turn: number;
   isUnwritten: boolean;
-  /** The mark that will be set next, if all goes well, as it stands in the file. */
+  /** The watermark that is expected to be set next, already encoded for the file. */
   prepared: { readonly mark: Mark; readonly bytes: Buffer } | null;
 }
 
 /**
- * What of each group was acknowledged. It is written after each acknowledgement and
- * nobody waits for it; it is synced once nothing was acknowledged for a while, and on close. So it is
- * exact after a killed process, and at most a moment old after a power cut: that is what tells a lost
- * tail from one that never was. Two slots a group take turns, since one may be torn.
+ * The `mark` file, which stores each group's durability watermark: its highest acknowledged block. Recovery
+ * uses it to distinguish a lost log tail from one that was never written.
+ *
+ * The file is written after each acknowledgement, and no write waits for it. It is synced after a short idle
+ * period and on close. It is therefore exact after a process kill, and at most slightly stale after power
+ * loss. Each group alternates between two slots, because a write may be torn.
  */
 export class MarkFile {
   readonly #file: SlotFile;
   readonly #clock: Clock;
   readonly #onFailed: (error: unknown) => void;
   readonly #slots = new Map<GroupId, Slots>();
-  /** In the order in which they came. */
+  /** The groups whose watermark has changed but is not written yet, oldest change first. */
   readonly #unwritten: Slots[] = [];
   #nextPlace = 0;
   #writing: Promise<void> | null = null;
@@ -79,15 +81,19 @@ export class MarkFile {
     return [...this.#slots.keys()];
   }
 
-  /** All zero when nothing is known. */
+  /** Returns a group's watermark, which is all zero if none is known. */
   find(group: GroupId): Mark {
     return this.#slots.get(group)?.mark ?? noMark;
   }
 
-  /** Neither number ever goes back. */
+  /**
+   * Advances a group's watermark and writes it in the background. The caller must never decrease either
+   * number.
+   */
   set(group: GroupId, moved: Partial<Mark>): void {
     const slots = this.#slots.get(group) ?? this.#add(group, this.#takePlace());
-    // Field by field, since it is done for every block: two spread objects take three times as long.
+    // Copy field by field, because this runs for every block and merging with spread takes three times as
+    // long.
     slots.mark = {
       durableNumber: moved.durableNumber ?? slots.mark.durableNumber,
       lowestNumber: moved.lowestNumber ?? slots.mark.lowestNumber,
@@ -98,7 +104,7 @@ export class MarkFile {
     this.#timer ??= this.#clock.setTimer(IDLE_MS, () => this.#onIdle());
   }
 
-  /** Encodes a mark while the disk is at work for it, so that it only has to be written once it is set. */
+  /** Encodes the next watermark while its block is still syncing, so that `set` only has to write it. */
   prepare(group: GroupId, durableNumber: number): void {
     const slots = this.#slots.get(group);
     if (slots === undefined) return;
@@ -106,7 +112,7 @@ export class MarkFile {
     slots.prepared = { mark, bytes: this.#encode(group, mark) };
   }
 
-  /** All that was set is durable when it resolves. */
+  /** Resolves when every watermark set so far is durable. */
   async settle(): Promise<void> {
     while (this.#writing !== null) await this.#writing;
     await this.#file.sync();
@@ -123,7 +129,10 @@ export class MarkFile {
     }
   }
 
-  /** One write at a time; what came meanwhile follows, the latest only. */
+  /**
+   * Writes the next changed watermark. Only one write is in flight at a time, and each group's latest value
+   * supersedes earlier ones.
+   */
   #writeNext(): void {
     const slots = this.#unwritten.shift();
     if (slots === undefined) return;
@@ -164,7 +173,7 @@ export class MarkFile {
     return this.#nextPlace - 2;
   }
 
-  /** The timer was set by the first of perhaps many marks: it is set again as long as they come. */
+  /** Syncs the file if nothing was written since the timer was set, and otherwise restarts the timer. */
   #onIdle(): void {
     this.#timer = null;
     if (this.#closed) return;

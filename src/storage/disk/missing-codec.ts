@@ -4,8 +4,8 @@ import { StorageRefused } from '../errors.ts';
 import type { ScannedBlock } from './backends/backend.ts';
 
 /**
- * Refuses a log with blocks that this machine cannot decompress. They are whole, so that nothing else would
- * tell before they are read.
+ * Refuses a log with blocks that this Node version cannot decompress. Such blocks are intact, so the problem
+ * would otherwise only show when they are read.
  *
  * @throws StorageRefused (`missing-codec`)
  */

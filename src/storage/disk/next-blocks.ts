@@ -3,19 +3,22 @@ import type { Draft } from './batch.ts';
 import { type BlockPlace, type SealedBlock, seal } from './block.ts';
 import type { GroupLog } from './group-log.ts';
 
-/** A block of a commit, and whose it is. */
+/** One block of a commit, together with the log it belongs to. */
 export interface NextBlock {
   readonly log: GroupLog;
   readonly block: SealedBlock;
 }
 
-/** Makes each packed draft the next block of its log, which ends with it from now on. In turn. */
+/**
+ * Seals each packed draft as the next block of its log, and advances the log's end. Only the shard's writer
+ * may call this.
+ */
 export function sealDrafts(drafts: readonly Draft[], seed: number): NextBlock[] {
   const sealed: NextBlock[] = [];
   let commitOffset = 0;
   for (const { log, firstIndex, entries, body } of drafts) {
     if (firstIndex === null) continue;
-    if (body === null) throw new Error(`a block of group ${log.group} was to be sealed before it was packed`);
+    if (body === null) throw new Error(`a block of group ${log.group} cannot be sealed before it is packed`);
     const place = placeOf(log, { firstIndex, repairs: false, commitOffset });
     const block = seal(place, body, seed);
     const last = entries.at(-1);
@@ -28,7 +31,7 @@ export function sealDrafts(drafts: readonly Draft[], seed: number): NextBlock[] 
   return sealed;
 }
 
-/** Of the log's next block. */
+/** Returns the header fields that position a log's next block. */
 export function placeOf(
   log: GroupLog,
   { firstIndex, repairs, commitOffset }: Pick<BlockPlace, 'firstIndex' | 'repairs' | 'commitOffset'>,

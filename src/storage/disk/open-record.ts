@@ -1,7 +1,11 @@
 import type { BlockContent } from './block.ts';
 import type { GroupLog, OpenRecord } from './group-log.ts';
 
-/** @param commitOffset - where it stands in what is appended at once. */
+/**
+ * Builds a log's open record, the empty block that voids the blocks which recovery discarded.
+ *
+ * @param commitOffset - The offset of the block within its commit.
+ */
 export function openRecordContent(
   log: GroupLog,
   { cutFrom, voidFrom }: OpenRecord,

@@ -10,14 +10,18 @@ import type { OpenVerdict } from './recover.ts';
 import { latestKnown, recoveredLog } from './recovered-log.ts';
 import { replay } from './replay.ts';
 
-/** The log of one group, and where it lives. */
+/** Identifies one group's log, together with its shard and that shard's scan result. */
 export interface LogPlace extends Pick<OpenedShard, 'shard' | 'found'> {
   readonly group: GroupId;
-  /** Shard and group, for an operator. */
+  /** Names the shard and group in messages for an operator. */
   readonly place: string;
 }
 
-/** Reads what the log needs; nothing on disk is changed by it. @throws StorageFailed when a configuration cannot be read. */
+/**
+ * Builds the in-memory log from a recovery verdict, without changing anything on disk.
+ *
+ * @throws StorageFailed if a configuration entry cannot be read.
+ */
 export async function openedLog(
   { shard, found, group, place }: LogPlace,
   verdict: OpenVerdict,
@@ -50,7 +54,7 @@ export async function openedLog(
     blocks,
     end,
     nextNumber,
-    // A log that never was has nothing to void.
+    // A log that never had a block needs no open record.
     openRecord: nextNumber > 1 ? openRecord : null,
     isFloorOnDisk: lostFloor === null && covered === null,
   });
@@ -63,7 +67,9 @@ function damageOf(
 ): LogDamage | null {
   if (verdict.kind === 'clean') return null;
   const cause =
-    unreadable === null ? '' : `. Why: ${unreadable}. It is put aside in a folder damaged-<number>`;
+    unreadable === null
+      ? ''
+      : `. Cause: ${unreadable}. The unreadable data will be quarantined in a folder damaged-<number>`;
   const why = lost === null ? '' : `${describeLostSnapshot(lost.floor)}; `;
   const report = `${place}: ${why}${describeVerdict(verdict)}${cause}`;
   const known = lost?.configuration ?? null;

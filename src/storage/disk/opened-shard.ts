@@ -13,7 +13,7 @@ import type { ShardHost } from './shard-host.ts';
 export interface OpenedShard {
   readonly shard: Shard;
   readonly found: FoundBlocks;
-  /** By group, a block that its log is known to have lost with its tail. */
+  /** For each group whose log tail is lost, the number of a block that was lost with it. */
   readonly lostNumbers: Map<GroupId, number>;
 }
 
@@ -21,7 +21,10 @@ export interface ShardPlace
   extends Pick<FileStorageSettings, 'directory' | 'doors' | 'backend' | 'segmentBytes' | 'logAlone'> {
   readonly seed: number;
   readonly number: number;
-  /** Its folder is made before a storage's identity is, so one that is missing was lost with all that was in it. */
+  /**
+   * Whether the shard's folder exists. It is created before the identity file, so a missing folder was lost
+   * with all its content.
+   */
   readonly isThere: boolean;
 }
 
@@ -30,8 +33,9 @@ export function shardName(number: number): string {
 }
 
 /**
- * What of a shard cannot be read counts as missing. Nothing of it is changed before something is written, and not even
- * a folder is made that is missing: as long as nobody relies on what is left, all the evidence stays.
+ * Opens and scans a shard. Unreadable data counts as missing. Nothing is changed before the first write, and
+ * not even a missing folder is recreated, so the evidence of damage stays until the replica starts relying on
+ * what is left.
  */
 export async function openShard(place: ShardPlace, marks: MarkFile, host: ShardHost): Promise<OpenedShard> {
   const backend = place.isThere ? await backendOf(place) : null;
@@ -52,9 +56,10 @@ export async function openShard(place: ShardPlace, marks: MarkFile, host: ShardH
 }
 
 /**
- * What could not be read goes, and with it all that tells some groups that their tails are lost. So their marks tell it
- * first: of a block that was durable and is not there. That may claim too much, where a group never had that
- * block, and costs it no more than to take a leader's log. A crash after it finds the tail lost, whichever step came last.
+ * Raises the durability watermarks of groups with a lost tail, before the unreadable data is quarantined.
+ * That data may be the only evidence of the loss, so each watermark must first point at a durable block that
+ * is missing. After a crash at any later step, recovery still finds the tail lost. If a group never had that
+ * block, the only cost is that it recovers its log from a leader.
  */
 async function markLost(lostNumbers: ReadonlyMap<GroupId, number>, marks: MarkFile): Promise<void> {
   for (const [group, lost] of lostNumbers) {

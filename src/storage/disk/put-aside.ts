@@ -4,19 +4,21 @@ import type { FileStorageSettings } from './file-storage-settings.ts';
 import { type IdentityRecord, writeIdentity } from './identity-file.ts';
 import { readWholeFile } from './record.ts';
 
-/** What a storage is made of, beside its identity; with the names that files are written under first. */
+/** Matches all files and folders of a storage except its identity file, including temporary names. */
 const PARTS = /^(hard-state-[12]|mark|floor-[^~]+~?|shard-\d+|snapshots-.+)$/;
 const IDENTITY = 'identity';
 
 /**
- * Makes a storage whose promises are lost one that was just created, and keeps all that it was: in `damaged-1`, or the
- * first such folder that is free, as a directory of its own that `kontiki inspect` and `recover` can be given.
+ * Quarantines a storage whose identity, vote or compaction point is lost, leaving the directory as if newly
+ * created. All old data moves to `damaged-1`, or the next free number, which `kontiki inspect` and `recover`
+ * accept as a storage directory.
  *
- * The old identity is copied there first. Then comes the new one, with boot 0, which says that whatever else stands
- * beside it is of another and is to be moved. So a crash leaves the old storage whole, to be refused as before, or one
- * that is moved to its end before it is opened. Were any part moved first, what is left might open as if it were all.
+ * The old identity is copied there first. Then the new identity is written with boot number 0, which marks
+ * all other files as old data that must be moved. A crash therefore leaves either the old storage intact, to
+ * be refused as before, or one whose move is completed at the next open. If any part were moved first, the
+ * remainder might open as if it were complete.
  *
- * @param identity - that of the storage to be, with boot 0.
+ * @param identity - The new identity, with boot number 0.
  */
 export async function putAside(
   settings: FileStorageSettings,
@@ -34,7 +36,10 @@ export async function putAside(
   return finishPuttingAside(settings, begun);
 }
 
-/** Moves what is left to be moved. Until it says so, nothing was made anew in the place of what was moved. */
+/**
+ * Moves the remaining old files into the quarantine folder, then sets `isMoved`. No new files are created
+ * under the old names until that is recorded.
+ */
 export async function finishPuttingAside(
   { directory, doors }: FileStorageSettings,
   identity: IdentityRecord,
@@ -49,7 +54,7 @@ export async function finishPuttingAside(
     if (moved.includes(name)) throw inTheWay(directory, `${aside.folder}/${name}`);
     await disk.rename(`${directory}/${name}`, `${to}/${name}`);
   }
-  // A rename is durable with the folder it leads to. What a process before this one renamed is synced as well.
+  // A rename is durable once its target folder is synced. This also syncs the renames of an earlier process.
   await disk.syncDirectory(to);
   await disk.syncDirectory(directory);
   const done = { ...identity, putAside: { ...aside, isMoved: true } };
@@ -57,7 +62,10 @@ export async function finishPuttingAside(
   return done;
 }
 
-/** The first of which nothing is there, but for what an attempt left that a crash ended. */
+/**
+ * Returns the first `damaged-N` name that is unused, or whose folder holds only the remains of an attempt
+ * interrupted by a crash.
+ */
 export async function freeFolder(disk: Disk, directory: string): Promise<string> {
   const names = await disk.list(directory);
   for (let number = 1; ; number += 1) {
@@ -68,7 +76,7 @@ export async function freeFolder(disk: Disk, directory: string): Promise<string>
   }
 }
 
-/** Byte by byte, damaged or not. */
+/** Copies the identity file into the quarantine folder byte for byte, even if it is damaged. */
 async function copyIdentity(disk: Disk, directory: string, folder: string): Promise<void> {
   const bytes = await readWholeFile(disk, `${directory}/${IDENTITY}`);
   if (bytes === null) return;
@@ -86,6 +94,6 @@ async function copyIdentity(disk: Disk, directory: string, folder: string): Prom
 function inTheWay(directory: string, name: string): StorageRefused {
   return new StorageRefused(
     'damaged',
-    `${directory}: what a damaged storage was is being put aside, and ${name} is there already. Move it elsewhere.`,
+    `${directory}: cannot quarantine the damaged storage, because ${name} already exists. Move it elsewhere.`,
   );
 }

@@ -4,11 +4,11 @@ import type { LiveBlock } from './live-blocks.ts';
 import type { StoredBlock } from './stored-block.ts';
 
 /**
- * The bytes of the blocks that hold `from` .. `to`, read at once: what one caller writes is a block for each entry, and to read a
- * million of them one by one takes minutes. Nothing is said of what is not there, or is not intact: who wants that
- * block reads it by itself, and learns why.
+ * Prefetches the blocks that hold entries `from` .. `to` with one read. A single sequential writer produces
+ * one block per entry, and reading a million blocks one by one takes minutes. Errors are not reported here:
+ * the caller reads any missing or corrupt block again individually, and gets the error then.
  *
- * @param find - the piece that holds an entry.
+ * @param find - Returns the block piece that holds an entry.
  */
 export async function readAhead(
   find: (index: Index) => LiveBlock<StoredBlock> | null,

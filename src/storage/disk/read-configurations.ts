@@ -5,9 +5,10 @@ import type { LiveBlocks } from './live-blocks.ts';
 import { entriesOf, type StoredBlock } from './stored-block.ts';
 
 /**
- * The configuration entries after the floor up to `lastIndex`, in order. Reads only blocks that have some.
+ * Returns the configuration entries after `floorIndex` up to `lastIndex`, in order. Only blocks that contain
+ * one are read.
  *
- * @throws Error when one of them cannot be read.
+ * @throws Error if such a block cannot be read.
  */
 export async function readConfigurations(
   by: { readonly backend: Backend; readonly work: Work },

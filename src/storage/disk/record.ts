@@ -5,12 +5,19 @@ import type { Disk } from '../../doors/disk.ts';
 const MAGIC = 0x4b_52_45_43;
 export const RECORD_HEAD_BYTES = 12;
 
-/** A small JSON value with magic, length and checksum around it. `seed` begins the checksum. */
+/**
+ * Encodes a small JSON value, prefixed with magic, length and checksum. `seed` is the checksum's initial
+ * value.
+ */
 export function encodeRecord(value: unknown, seed: number): Buffer {
   return encode(JSON.stringify(value), seed, 0);
 }
 
-/** The same at the start of so many bytes, with zeros behind it. @throws RangeError when it does not fit. */
+/**
+ * Like `encodeRecord`, but pads the result with zeros to `size` bytes.
+ *
+ * @throws RangeError if the record does not fit.
+ */
 export function encodeRecordWithin(size: number, value: unknown, seed: number): Buffer {
   const bytes = encode(JSON.stringify(value), seed, size);
   if (bytes.length > size) throw new RangeError(`${bytes.length} bytes do not fit into ${size}`);
@@ -19,7 +26,8 @@ export function encodeRecordWithin(size: number, value: unknown, seed: number): 
 
 function encode(text: string, seed: number, sizeMin: number): Buffer {
   const end = RECORD_HEAD_BYTES + Buffer.byteLength(text);
-  // Not zeroed as a whole: that takes memory of its own, which the mark of each commit would have to wait for.
+  // Zero only the padding. `Buffer.alloc` would bypass the buffer pool, and slow down the watermark write of
+  // every commit.
   const bytes = Buffer.allocUnsafe(Math.max(end, sizeMin)).fill(0, end);
   bytes.write(text, RECORD_HEAD_BYTES);
   bytes.writeUInt32LE(MAGIC, 0);
@@ -30,16 +38,19 @@ function encode(text: string, seed: number, sizeMin: number): Buffer {
 
 export type DecodedRecord =
   | { readonly kind: 'value'; readonly value: unknown }
-  /** Nothing was ever written there. */
+  /** The bytes are all zero or absent: no record was ever written there. */
   | { readonly kind: 'blank' }
   | { readonly kind: 'invalid' };
 
-/** How many bytes the record at the start of `bytes` says it takes. They are at least its head. */
+/**
+ * Returns the total length that the record at the start of `bytes` declares. `bytes` must include the
+ * record's head.
+ */
 export function recordLength(bytes: Buffer): number {
   return RECORD_HEAD_BYTES + bytes.readUInt32LE(4);
 }
 
-/** What stands at the start of `bytes`, which may go on after it. */
+/** Decodes the record at the start of `bytes`. Bytes after the record are ignored. */
 export function decodeRecord(bytes: Buffer, seed: number): DecodedRecord {
   if (bytes.every((byte) => byte === 0)) return { kind: 'blank' };
   if (bytes.length < RECORD_HEAD_BYTES || bytes.readUInt32LE(0) !== MAGIC) return { kind: 'invalid' };
@@ -50,7 +61,10 @@ export function decodeRecord(bytes: Buffer, seed: number): DecodedRecord {
   return { kind: 'value', value: JSON.parse(text.toString('utf8')) };
 }
 
-/** Replaces a whole file by one record: written aside, synced, renamed, folder synced. Old or new, never less. */
+/**
+ * Atomically replaces a file with one record: writes a temporary file, syncs it, renames it, and syncs the
+ * directory. A crash leaves either the old or the new record.
+ */
 export async function replaceRecordFile(
   disk: Disk,
   place: { readonly directory: string; readonly name: string },
@@ -58,7 +72,7 @@ export async function replaceRecordFile(
   seed: number,
 ): Promise<void> {
   const path = `${place.directory}/${place.name}`;
-  // No name of a group has this character, so it is no other group's file.
+  // Group names cannot contain `~`, so the temporary name cannot collide with another group's file.
   const aside = `${path}~`;
   const file = await disk.open(aside, { create: true });
   try {
@@ -72,16 +86,16 @@ export async function replaceRecordFile(
   await disk.syncDirectory(place.directory);
 }
 
-/** The record of a file; `blank` when there is no such file. */
+/** Reads the record in a file. The result is `blank` if the file does not exist. */
 export async function readRecordFile(disk: Disk, path: string, seed: number): Promise<DecodedRecord> {
   const bytes = await readWholeFile(disk, path);
   if (bytes === null) return { kind: 'blank' };
   const record = decodeRecord(bytes, seed);
-  // Such a file appears with its record in it, or not at all.
+  // The file is created atomically with its record, so blank content means damage.
   return record.kind === 'blank' ? { kind: 'invalid' } : record;
 }
 
-/** null when there is no such file. */
+/** Reads all bytes of a file, or returns null if it does not exist. */
 export async function readWholeFile(disk: Disk, path: string): Promise<Buffer | null> {
   let file: Awaited<ReturnType<Disk['open']>>;
   try {

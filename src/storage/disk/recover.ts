@@ -5,24 +5,29 @@ import type { BlockHeader, LogEnd } from './block-header.ts';
 import { isHole, lastBefore } from './live-blocks.ts';
 import { type LogStart, replay } from './replay.ts';
 
-/** What the disk shows of one group. Facts only; `recover` says what they mean. */
+/** One group's raw on-disk state, which `recover` interprets. */
 export interface Records {
-  /** In any order. A number may be found twice, once whole and once not. */
+  /** The group's blocks, in any order. The same number may appear twice, once intact and once not. */
   readonly blocks: readonly FoundBlock[];
-  /** Bytes that belong to no block that can be named, and may be one of this group after its last whole one. */
+  /**
+   * The state of unattributable bytes after the group's last intact block. They could have been a block of
+   * this group.
+   */
   readonly stray: Stray;
   readonly hardState: FoundHardState;
-  /** The highest block that the mark says was durable; 0 without a mark. */
+  /** The highest durable block number according to the durability watermark, or 0 if there is none. */
   readonly markedNumber: number;
   readonly floor: FoundFloor | 'damaged' | null;
   /**
-   * The snapshot that the floor stands on is lost: the newest whole one before it, all zero when there is none. Absent or
-   * null when nothing is lost. See lost-snapshot.ts.
+   * Set if the snapshot for the floor (compaction point) is lost: the position of the newest intact older
+   * snapshot, all zero if there is none. Absent or null otherwise. See lost-snapshot.ts.
    */
   readonly below?: LogStart | null;
 }
 
-/** `torn`: the rest of an interrupted write. `damaged`: no interrupted write looks like this. */
+/**
+ * Classifies invalid bytes: `torn` if an interrupted write could have left them, `damaged` if it could not.
+ */
 export type Stray = 'none' | 'torn' | 'damaged';
 
 export type FoundBlock =
@@ -38,7 +43,10 @@ export type FoundBlock =
       | 'durableNumber'
       | 'voidFrom'
     >)
-  /** `torn`: part of it was never written, as an interrupted write leaves it. Else it was changed. */
+  /**
+   * An invalid block. `torn` is true if part of it was never written, as after an interrupted write, and
+   * false if it was corrupted later.
+   */
   | { readonly intact: false; readonly number: number; readonly torn: boolean };
 
 export type IntactBlock = Extract<FoundBlock, { intact: true }>;
@@ -51,77 +59,97 @@ export type FoundHardState =
 export interface FoundFloor {
   readonly index: Index;
   readonly term: Term;
-  /** Blocks below this number are dead, wherever their indexes lie. */
+  /** Blocks with lower numbers are obsolete, whatever their entry indexes are. */
   readonly lowestNumber: number;
-  /** The highest block that was durable when the floor was written. */
+  /** The highest block number that was durable when the floor was written. */
   readonly durableNumber: number;
 }
 
-/** Numbers of blocks, both ends inclusive. */
+/** A range of block numbers, inclusive at both ends. */
 export interface NumberRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** What a disk means. Whatever is not there is never guessed at. */
+/** The result of recovering one group's log. Missing data is reported, never guessed. */
 export type Verdict = OpenVerdict | RefusedVerdict;
 
-/** The log can be opened: at least a part of it, from its floor on, is known. */
+/** A verdict that allows opening the log: at least a prefix of it, from the compaction point on, is known. */
 export type OpenVerdict = Opening &
   (
     | { readonly kind: 'clean' }
-    /** Entries in the middle are missing: a crash cannot do that. The end of the log is known. */
+    /**
+     * Entries are missing from the middle of the log, which a crash cannot cause. The end of the log is
+     * known.
+     */
     | {
         readonly kind: 'holes';
         readonly holes: readonly LogHole[];
         readonly end: LogPosition;
-        /** The blocks that are not there. Empty when a floor made their numbers dead. */
+        /** The numbers of the missing blocks. Empty if compaction has since made those numbers obsolete. */
         readonly missing: readonly NumberRange[];
       }
-    /** The end is missing, or may be: this replica may have promised more than it knows. */
+    /**
+     * The end of the log is or may be missing, so the replica may have acknowledged entries that it no longer
+     * has.
+     */
     | { readonly kind: 'tail-lost'; readonly lost: NumberRange; readonly why: string }
   );
 
 export type RefusedVerdict =
-  /** It may have voted, and does not know how. */
+  /** The replica may have voted, but its term and vote are lost. */
   | { readonly kind: 'hard-state-lost'; readonly why: string }
-  /** It is not known where the log begins. */
+  /** The compaction point is lost, so the start of the log is unknown. */
   | { readonly kind: 'floor-lost'; readonly why: string };
 
-/** How a log is opened: what it is, and the open record that is to be written first. */
+/**
+ * The recovered state of a log, and the fields of the open record that must be written before anything else.
+ */
 export interface Opening {
   readonly hardState: HardState;
-  /** Numbers of the blocks that make up the log, in order. */
+  /** The numbers of the blocks that make up the log, in order. */
   readonly live: readonly number[];
-  /** The log's end as these blocks tell it, held or not: what the open record is written upon. */
+  /**
+   * The end of the log according to the live blocks, even if that entry is missing. It is the open record's
+   * predecessor.
+   */
   readonly end: LogEnd;
-  /** The last entry before the first that is missing. */
+  /** The index of the last entry before the first missing one. */
   readonly lastIndex: Index;
-  /** Terms of the entries up to there. */
+  /** The term runs of the entries up to `lastIndex`. */
   readonly runs: readonly TermRun[];
-  /** Where the open record cuts: after `end`; after `lastIndex` when nothing behind it is sure. */
+  /**
+   * The index from which the open record truncates: just after `end`, or just after `lastIndex` if no later
+   * entry is certain.
+   */
   readonly cutFrom: Index;
-  /** Above every number ever seen: the open record takes it. */
+  /** The block number for the open record, higher than every number seen on disk. */
   readonly nextNumber: number;
-  /** Blocks `voidFrom` .. `nextNumber - 1` are none of the log: they were not acknowledged, or are given up. */
+  /**
+   * Blocks `voidFrom` .. `nextNumber - 1` are not part of the log: they were never acknowledged, or are being
+   * discarded.
+   */
   readonly voidFrom: number;
 }
 
 const noHardState: HardState = { term: 0, votedFor: null };
 
 /**
- * What one group's records mean. Pure, so that it can be tried on every disk a crash or damage can leave.
+ * Classifies one group's on-disk state. The function is pure, so it can be tested on every state that a crash
+ * or damage can leave.
  *
- * Let D be the highest number that anything says was durable: the mark, the floor, or a block, for each names the
- * highest that was durable when it was submitted. Up to D every block must be there, or be voided.
+ * Let D be the highest block number known to be durable, according to the durability watermark, the floor
+ * (compaction point), or any block, since each block records the highest durable number at its submission.
+ * Every block up to D must be present or voided.
  *
- * Beyond D lies at most one commit, the last, with at most one block of the group: a block of a later
- * commit would have named it durable. It may or may not have been synced. If it is whole it is kept: it
- * was asked for, acknowledged or not. If its write did not come to its end it was never synced, hence
- * never acknowledged, and is cut. If it looks changed, not interrupted, it may have been acknowledged:
- * that is damage, and nothing is cut.
+ * At most one commit, the last, lies beyond D, and it has at most one block of this group: a block of a later
+ * commit would have recorded it as durable. That commit may or may not have been synced. If its block is
+ * intact it is kept, because it was submitted, whether or not it was acknowledged. If it is torn, it was
+ * never synced and so never acknowledged, and it is discarded. If it looks corrupted rather than torn, it may
+ * have been acknowledged, so it is reported as damage rather than silently discarded.
  *
- * Not seen: the last synced block, torn or vanished together with its mark in one power cut.
+ * One case is undetectable: a single power loss that tears or loses both the last synced block and its
+ * watermark.
  */
 export function recover(records: Records): Verdict {
   const { floor } = records;
@@ -156,22 +184,22 @@ export function recover(records: Records): Verdict {
   const highest = live.at(-1)?.number ?? first - 1;
   const lastMissing = missing.at(-1);
   if (lastMissing !== undefined && lastMissing.to > highest) {
-    const why = `block ${durable} was durable, and the last one found is ${highest}`;
+    const why = `block ${durable} was durable, but the last block found is ${highest}`;
     return { kind: 'tail-lost', lost: lastMissing, why, ...openingWithoutTail(lastMissing.from, found) };
   }
   const changed = blocks.some((block) => !block.intact && !block.torn && block.number > kept);
-  // Without a hard state there never was a block.
+  // A group without a hard state never had a block, so the damaged bytes cannot be its own.
   const strayDamage = records.stray === 'damaged' && records.hardState.kind === 'found';
   if (changed || strayDamage) {
     const lost = { from: kept + 1, to: Math.max(kept + 1, seen) };
     const why =
-      'what follows the last whole block was changed after it was written, and may have been acknowledged';
+      'the data after the last intact block was corrupted after it was written, and may have been acknowledged';
     return { kind: 'tail-lost', lost, why, ...openingWithoutTail(lost.from, found) };
   }
   const holes = replayed.gaps.filter(isHole);
   if (holes.length < replayed.gaps.length) {
     const lost = lastMissing ?? { from: kept, to: kept };
-    const why = 'the blocks after it cut into what is missing, and do not tell where that ends';
+    const why = 'later blocks truncate the log inside the missing range, so the term at its end is unknown';
     return { kind: 'tail-lost', lost, why, ...openingWithoutTail(kept + 1, found) };
   }
   const { end } = replayed;
@@ -190,7 +218,10 @@ export function recover(records: Records): Verdict {
   return { ...opening, kind: 'clean' };
 }
 
-/** Everything from one block on is given up, and whatever stands behind a hole before it. */
+/**
+ * Builds the opening for a log with a lost tail. It discards the blocks from number `lost` on, and all
+ * entries after any earlier hole.
+ */
 function openingWithoutTail(
   lost: number,
   found: {
@@ -221,18 +252,24 @@ function asBlock(header: IntactBlock): { readonly header: IntactBlock } {
   return { header };
 }
 
-/** Which numbers open records say were never part of the log. */
+/**
+ * Returns a predicate for the block numbers that open records have declared void, that is, not part of the
+ * log.
+ */
 export function voidedBy(
   blocks: readonly Pick<BlockHeader, 'number' | 'voidFrom'>[],
 ): (number: number) => boolean {
   const ranges = blocks
-    // Every clean opening leaves one that voids nothing.
+    // Every clean open writes an open record with an empty range, which can be skipped.
     .filter(({ number, voidFrom }) => voidFrom > 0 && voidFrom < number)
     .map(({ number, voidFrom }) => ({ from: voidFrom, to: number - 1 }));
   return (number) => ranges.some(({ from, to }) => from <= number && number <= to);
 }
 
-/** An open record is submitted only when everything before it that is not void is durable. */
+/**
+ * Returns the highest block number known to be durable. An open record is submitted only after every earlier
+ * block that is not void is durable.
+ */
 function durableNumber(records: Records, blocks: readonly IntactBlock[], first: number): number {
   const { floor } = records;
   const floorTold = floor === null || floor === 'damaged' ? 0 : floor.durableNumber;
@@ -244,7 +281,7 @@ function durableNumber(records: Records, blocks: readonly IntactBlock[], first: 
   return durable;
 }
 
-/** The maximal runs of numbers in `from` .. `to` (inclusive) that are not there. */
+/** Returns the maximal ranges of block numbers within `from` .. `to` (inclusive) that are missing. */
 function missingRanges(from: number, to: number, isThere: (number: number) => boolean): NumberRange[] {
   const ranges: { from: number; to: number }[] = [];
   for (let number = from; number <= to; number += 1) {
@@ -256,14 +293,20 @@ function missingRanges(from: number, to: number, isThere: (number: number) => bo
   return ranges;
 }
 
-/** As much of it as the blocks tell: no vote, which is never guessed to be one. Not to be promised upon. */
+/**
+ * Reconstructs a lost hard state from the blocks: their highest term, and no vote, since a vote is never
+ * guessed. A running replica must not rely on the result.
+ */
 export function hardStateOf({ blocks }: Pick<Records, 'blocks'>): FoundHardState {
   let term = 0;
   for (const block of blocks) if (block.intact) term = Math.max(term, block.hardStateTerm);
   return { kind: 'found', hardState: { term, votedFor: null } };
 }
 
-/** A block of a term is submitted only after that term's hard state is durable: one ahead of it proves it lost. */
+/**
+ * Checks the hard state against the blocks. A block is submitted only after the hard state of its term is
+ * durable, so a block with a higher term proves that the hard state was lost.
+ */
 function recoverHardState(
   found: FoundHardState,
   live: readonly IntactBlock[],

@@ -9,9 +9,10 @@ import { readConfigurations } from './read-configurations.ts';
 import type { StoredBlock } from './stored-block.ts';
 
 /**
- * A log up to `lastIndex`, the entry before the first that is missing. Reads the blocks that have configurations.
+ * Builds the `RecoveredLog` up to `lastIndex`, the entry before the first missing one. Reads the blocks that
+ * contain configuration entries.
  *
- * @throws Error when one of them cannot be read.
+ * @throws Error if such a block cannot be read.
  */
 export async function recoveredLog(
   by: { readonly backend: Backend; readonly work: Work },
@@ -30,10 +31,10 @@ export async function recoveredLog(
 }
 
 /**
- * The latest configuration that is known of a log which lost what lies before its floor: of what is held after that, or the
- * floor's own.
+ * Returns the latest known configuration of a log whose snapshot is lost: the last one among the entries
+ * after the floor (compaction point), or else the floor's own.
  *
- * @throws Error when a block that has one cannot be read.
+ * @throws Error if a block with a configuration entry cannot be read.
  */
 export async function latestKnown(
   by: { readonly backend: Backend; readonly work: Work },

@@ -12,10 +12,11 @@ import { checkBlock } from './stored-block.ts';
 const nothing = { index: 0, term: 0, configuration: null } as const;
 
 /**
- * A log that was used before in this boot. All that is known of it stands in memory, so nothing is scanned, and those who write to other
- * logs of the shard need not wait. What still cannot be read is missing now, as if an opening had found it so (recover.ts).
+ * Reopens a log that this storage instance has already used. Its state is still in memory, so nothing is
+ * scanned and writes to the shard's other logs are not delayed. Blocks that are still unreadable become
+ * holes, as they would in a normal open (recover.ts).
  *
- * @param snapshot - see `OpenLogOptions`.
+ * @param snapshot - See `OpenLogOptions.snapshot`.
  */
 export async function reopenedLog(
   shard: Shard,
@@ -26,12 +27,12 @@ export async function reopenedLog(
   const { isFloorOnDisk } = log;
   const common = { place, blocks, end, nextNumber, openRecord, isFloorOnDisk };
   if (openRecord !== null && openRecord.cutFrom <= end.index) {
-    // Its end was missing when it was opened, and nothing was written since.
+    // The log's tail was missing when it was first opened, and nothing has been written since.
     if (log.damaged.size === 0) return new GroupLog(shard, group, { ...common, recovered: log.recovered });
-    throw shard.fail(`${place}: more of a damaged log cannot be read`, undefined);
+    throw shard.fail(`${place}: further blocks of an already damaged log cannot be read`, undefined);
   }
   for (const block of log.damaged) {
-    // The disk may have failed for a moment only.
+    // Check the block again, because the disk error may have been transient.
     const isThere = await persistently(() => checkBlock(block, shard)).then(
       (read) => 'value' in read,
       () => false,
@@ -71,7 +72,10 @@ export async function reopenedLog(
   });
 }
 
-/** What is missing within a snapshot whose last entry the log holds: it begins after that. null where nothing is. */
+/**
+ * Returns the holes that a snapshot covers, provided the log holds the snapshot's last entry. The log then
+ * starts after the snapshot. Returns null if there are none.
+ */
 function coveredOf(
   { blocks, floor, end, place }: GroupLog,
   snapshot: SnapshotMeta | null,

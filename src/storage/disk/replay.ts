@@ -2,29 +2,32 @@ import type { Index, Term } from '../../raft/log/entry.ts';
 import type { LogEnd } from './block-header.ts';
 import { type Gap, LiveBlocks, type ReplayedHeader } from './live-blocks.ts';
 
-/** What blocks make when they are replayed. */
+/** The log that results from replaying a sequence of blocks. */
 export interface Replay<B extends { readonly header: ReplayedHeader }> {
   readonly blocks: LiveBlocks<B>;
-  /** The log's last entry, whether a block gives it or not. Its term is 0 when nothing tells it. */
+  /** The log's last entry, even if no block provides it. Its term is 0 if it is unknown. */
   readonly end: LogEnd;
-  /** Entries after the floor, or after what is left below it, that no block gives for sure. */
+  /** The ranges after the start of the log for which no block certainly provides the entries. */
   readonly gaps: readonly Gap[];
 }
 
-/** Where a log begins: what stands there, and before it, is not in its blocks. */
+/**
+ * The position after which a log starts. Entries up to and including it are not expected in the log's blocks.
+ */
 export interface LogStart {
   readonly index: Index;
   readonly term: Term;
 }
 
 /**
- * Each block, in the order of numbers, cuts the log at its first index and appends its entries; a repair only puts
- * entries where some are missing. A block that does not continue what stands before it was written upon
- * others, which are lost.
+ * Rebuilds a log from its blocks in number order. Each block truncates the log at its first index and appends
+ * its entries, except that a repair block only fills in entries. A block that does not continue the log so
+ * far must have followed blocks that are lost.
  *
- * @param below - the snapshot of the floor is lost, and this is the newest one before it: the log has to begin there. What
- *   the floor says stays true, that its entry is in the log and committed, and which blocks count; so blocks are judged by
- *   it as before, and what no block gives from `below` on up to it is missing like anything else.
+ * @param below - Set if the snapshot for `floor` (the compaction point) is lost: the newest older snapshot,
+ *   where the log must now start. The floor still shows that its entry is committed and which blocks are
+ *   live, so blocks are replayed against it as usual. Entries between `below` and the floor that no block
+ *   provides are reported as gaps.
  */
 export function replay<B extends { readonly header: ReplayedHeader }>(
   live: readonly B[],
@@ -58,14 +61,17 @@ export function replay<B extends { readonly header: ReplayedHeader }>(
   return { blocks, end, gaps: blocks.gaps({ floorIndex: below?.index ?? floorIndex, lastIndex: end.index }) };
 }
 
-/** A block that cut into what is missing left an end of which nothing tells the term. */
+/**
+ * Whether the term at the log's end is unknown, which happens when a block truncated the log inside a missing
+ * range.
+ */
 function isNameless({ index, term }: LogEnd, floorIndex: Index): boolean {
   return term === 0 && index > floorIndex;
 }
 
 /**
- * Whether the block was written upon the log as replayed so far. Not known where it was written upon
- * blocks that the floor has made dead since.
+ * Whether a block directly continues the log replayed so far. This cannot be fully checked if the block
+ * followed others that compaction has since made obsolete.
  */
 function continues(
   { predecessor, firstIndex, entryCount, repairs }: ReplayedHeader,
@@ -73,7 +79,7 @@ function continues(
   { isFirst, floorIndex }: { readonly isFirst: boolean; readonly floorIndex: Index },
 ): boolean {
   if (!isFirst && predecessor.number !== end.number) return false;
-  // It does not say where the log ends: its predecessor does.
+  // A repair block's entries do not show where the log ends; only its `predecessor` field does.
   if (isFirst && repairs) return false;
   if (isFirst || predecessor.index <= floorIndex) {
     return firstIndex <= end.index + 1 || firstIndex + entryCount - 1 <= floorIndex;

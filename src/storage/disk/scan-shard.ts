@@ -3,7 +3,10 @@ import { StorageRefused } from '../errors.ts';
 import type { Backend, Scan, ScanOptions } from './backends/backend.ts';
 import { unreadableShard } from './backends/unreadable.ts';
 
-/** A database that is damaged counts as all of its blocks missing; what a disk did is left as it is. */
+/**
+ * Scans a shard. A corrupt database is reported as all its blocks missing. Other errors are rethrown
+ * unchanged.
+ */
 export async function scanShard(backend: Backend, name: string, options: ScanOptions): Promise<Scan> {
   try {
     return await closingOnFailure(backend, () => backend.scan(options));
@@ -13,17 +16,21 @@ export async function scanShard(backend: Backend, name: string, options: ScanOpt
   }
 }
 
-/** For an operator. */
+/** Describes a missing shard folder, for an operator. */
 export function noFolder(name: string): string {
-  return `${name} is missing, and with it all of its blocks`;
+  return `${name} is missing, along with all of its blocks`;
 }
 
-/** For an operator. */
+/** Describes a shard database that cannot be read, for an operator. */
 export function noDatabase(name: string, why: string): string {
   return `the database in ${name} cannot be read, so all of its blocks are missing: ${why}`;
 }
 
-/** @throws StorageRefused (`damaged`). */
+/**
+ * Deletes all blocks of a shard.
+ *
+ * @throws StorageRefused (`damaged`) if its database is too corrupt to open.
+ */
 export async function eraseShard(backend: Backend, folder: string): Promise<void> {
   try {
     await closingOnFailure(backend, () => backend.erase());
@@ -31,13 +38,16 @@ export async function eraseShard(backend: Backend, folder: string): Promise<void
     if (!isDamagedDatabase(error)) throw error;
     throw new StorageRefused(
       'damaged',
-      `${folder}: the database does not open, so it cannot be emptied. Keep a copy, and empty the directory.`,
+      `${folder}: the database cannot be opened, so it cannot be wiped. Keep a copy, then empty the directory.`,
       { cause: error },
     );
   }
 }
 
-/** What it has open, a database that turned out to be damaged among it, would keep the next opener out. */
+/**
+ * Closes the backend if `body` throws. An open handle, even to a corrupt database, would lock out the next
+ * open.
+ */
 async function closingOnFailure<T>(backend: Backend, body: () => Promise<T>): Promise<T> {
   try {
     return await body();
@@ -47,7 +57,7 @@ async function closingOnFailure<T>(backend: Backend, body: () => Promise<T>): Pr
   }
 }
 
-/** abstract-level wraps what LevelDB said. */
+/** Returns the innermost cause of an error, because abstract-level wraps the errors of LevelDB. */
 function rootOf(error: unknown): Error {
   let root = error as Error;
   while (root.cause instanceof Error) root = root.cause;

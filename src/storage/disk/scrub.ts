@@ -4,25 +4,25 @@ import type { GroupLog } from './group-log.ts';
 const STEP_MS = 1000;
 
 export interface ScrubPace {
-  /** Between the end of a pass and the next, and before the first; 0: never. */
+  /** The delay before the first scrub pass and between passes. 0 disables scrubbing. */
   readonly intervalMs: number;
-  /** On average; one block is read at once. */
+  /** The average read rate. Each block is read in one piece, however large it is. */
   readonly bytesPerSecond: number;
 }
 
 export const noScrub: ScrubPace = { intervalMs: 0, bytesPerSecond: 1024 };
 
 /**
- * Reads the blocks of open logs from time to time, all of them and nobody asking, so that damage is found while the
- * other replicas still hold what it took. It reads through the operating system: what that keeps in memory is
- * no news of the disk.
+ * Periodically reads and verifies all blocks of the open logs in the background, so that corruption is found
+ * while other replicas still have the affected entries. Reads go through the operating system, so blocks
+ * served from the page cache are not verified on the disk itself.
  */
 export class Scrub {
   readonly #clock: Clock;
   readonly #pace: ScrubPace;
   readonly #logs: () => readonly GroupLog[];
   #timer: TimerHandle | null = null;
-  /** Goes on once the step's time is over. */
+  /** Ends the current rate-limiting pause early. */
   #resume: () => void = () => {};
   #passing: Promise<void> = Promise.resolve();
   #stopped = false;
@@ -40,7 +40,7 @@ export class Scrub {
     });
   }
 
-  /** Reads nothing any more once it resolves. */
+  /** Stops scrubbing. No read is in flight once the promise resolves. */
   async stop(): Promise<void> {
     this.#stopped = true;
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
@@ -53,7 +53,8 @@ export class Scrub {
     for (const log of this.#logs()) {
       for (const piece of log.blocks.held()) {
         if (this.#stopped) return;
-        // What was found damaged fails the storage, or the log alone: whoever opens it anew is told.
+        // A corrupt block fails the storage, or only this log if the storage is shared. The next open reports
+        // the damage.
         if (!(await log.check(piece))) {
           if (log.isFailedAlone) break;
           this.#stopped = true;
@@ -68,7 +69,7 @@ export class Scrub {
     }
   }
 
-  /** As long as the bytes of one step are meant to take. */
+  /** Waits for one rate-limiting step, after which the next second's byte budget is available. */
   #pause(): Promise<void> {
     return new Promise((resolve) => {
       this.#resume = resolve;

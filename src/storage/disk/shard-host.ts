@@ -7,16 +7,16 @@ import type { CodecName } from './block-header.ts';
 import type { FloorRecord } from './floor-file.ts';
 import type { GroupLog } from './group-log.ts';
 
-/** What one append and sync brought. */
+/** The statistics of one commit, which is one append and one sync. */
 export interface Commit {
   readonly blocks: number;
   readonly bytes: number;
-  /** As many as there would be without compression. */
+  /** The size that the blocks would have without compression. */
   readonly rawBytes: number;
   readonly tookMs: number;
 }
 
-/** What a shard needs of the storage it is part of. */
+/** The operations that a shard needs from the storage instance that owns it. */
 export interface ShardHost {
   readonly work: Work;
   readonly codec: CodecName;
@@ -29,13 +29,18 @@ export interface ShardHost {
   saveFloor(group: GroupId, floor: FloorRecord): Promise<void>;
   dropSnapshotsBelow(group: GroupId, index: Index): Promise<void>;
   mark(group: GroupId, durableNumber: number): void;
-  /** null when it is not open, and was not before. */
+  /** Returns a group's log, or null if it has not been opened by this storage instance. */
   logOf(group: GroupId): GroupLog | null;
-  /** Blocks of the group with a smaller number are dead, as far as is known without its log. */
+  /**
+   * Returns the number below which a group's blocks are obsolete, as far as is known without opening its log.
+   */
   deadBelow(group: GroupId): number;
-  /** It will be marked, if all goes well. */
+  /**
+   * Announces the durability watermark that will be set if the current commit succeeds, so that it can be
+   * encoded early.
+   */
   prepareMark(group: GroupId, durableNumber: number): void;
-  /** Milliseconds, by the clock that `synced` is measured with. */
+  /** Returns the current time in milliseconds, for measuring `Commit.tookMs`. */
   now(): number;
   written(writes: number): void;
   synced(commit: Commit): void;

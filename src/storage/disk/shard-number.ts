@@ -1,7 +1,10 @@
 import { crc32 } from '../../doors/checksum.ts';
 import type { GroupId } from '../../raft/identity.ts';
 
-/** Which of so many shards keeps the log of a group. It stands nowhere on disk, so it never changes. */
+/**
+ * Returns the shard that stores a group's log. The mapping is not recorded on disk, so this function must
+ * never change.
+ */
 export function shardNumberOf(group: GroupId, shards: number): number {
   return crc32(Buffer.from(group, 'latin1')) % shards;
 }

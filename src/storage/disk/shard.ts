@@ -20,34 +20,38 @@ import { recoveredLog } from './recovered-log.ts';
 import type { ShardHost } from './shard-host.ts';
 
 /**
- * How many batches are packed before their turn. One is packed while the one before it syncs; a second keeps
- * another thread busy where packing takes longer than syncing.
+ * How many queued batches are encoded ahead of time. One is encoded while the previous one syncs; a second
+ * keeps another thread busy when encoding takes longer than syncing.
  */
 const PACKED_AHEAD = 2;
 
-/** A turn that is no batch: an open record, or entries of logs that are there already, which must not cut off what is written after them. */
+/**
+ * A queued job other than a batch of writes. It writes an open record, or repair blocks, which must not
+ * truncate later entries.
+ */
 interface PendingFill {
-  /** @returns what tells of it. */
+  /** Runs the job, and returns a function that resolves its caller's promise. */
   readonly make: () => Promise<() => void>;
   readonly reject: (error: Error) => void;
 }
 
 /**
- * One queue, one writer. While a commit is being synced everything else waits, and becomes the next one:
- * nothing is delayed on purpose, and a busy shard shares each sync among all that came meanwhile.
+ * The write queue of one shard, with a single writer and group commit. Writes that arrive while a commit is
+ * syncing form the next commit. Nothing is delayed on purpose, and a busy shard shares each sync among all
+ * writes that arrived in the meantime.
  *
- * A batch that nothing can join any more gains nothing by waiting, so it is encoded and compressed at once.
- * Only its bytes are: what a header says of the blocks before it is written when its turn has come.
+ * A batch that can accept no more writes is encoded and compressed immediately. Its block headers depend on
+ * the preceding blocks, so they are written only when the batch reaches the front of the queue.
  */
 export class Shard implements LogShard, EmptiedShard {
   readonly backend: Backend;
   readonly #host: ShardHost;
   readonly #compression: Compression;
-  /** Of the batch whose turn it is. What is packed ahead has its own. */
+  /** The arena for the batch being committed. Batches encoded ahead of time allocate their own buffers. */
   readonly #memory: CommitMemory | null;
-  /** In the order of their turns; writes may join the last one. */
+  /** The queued jobs in execution order. New writes may join the last one. */
   #queue: (Batch | PendingFill)[] = [];
-  /** Writes of the commit that is being made. */
+  /** The number of writes in the commit that is in progress. */
   #underWay = 0;
   #running: Promise<void> | null = null;
   #compaction: Promise<void> = Promise.resolve();
@@ -123,7 +127,7 @@ export class Shard implements LogShard, EmptiedShard {
     });
   }
 
-  /** Writes the open records of those logs that still have to, by one append. In turn. */
+  /** Writes the pending open records of the given logs with one append. Call it only from a queued job. */
   async begin(logs: readonly GroupLog[]): Promise<void> {
     const records: { readonly log: GroupLog; readonly cutFrom: Index; readonly block: SealedBlock }[] = [];
     let commitOffset = 0;
@@ -153,7 +157,10 @@ export class Shard implements LogShard, EmptiedShard {
     }
   }
 
-  /** Brings entries to their place in a log that is begun, and leaves the rest of it. In turn. */
+  /**
+   * Writes entries as repair blocks, which do not truncate the log. Each log's open record must already be
+   * written. Call it only from a queued job.
+   */
   async fill(fills: readonly Fill[]): Promise<void> {
     const sealed: NextBlock[] = [];
     let commitOffset = 0;
@@ -170,8 +177,9 @@ export class Shard implements LogShard, EmptiedShard {
   }
 
   /**
-   * Removes what a floor that is durable made dead. Nobody waits for it: it is dead whether it is there or not, and what a
-   * crash leaves goes at the next opening.
+   * Deletes, in the background, the blocks and snapshots that a durable compaction point made obsolete. No
+   * write waits for this, because obsolete data is ignored anyway, and whatever a crash leaves is deleted at
+   * the next open.
    */
   compact(group: GroupId, { index, lowestNumber }: Pick<FloorRecord, 'index' | 'lowestNumber'>): void {
     this.#compaction = this.#compaction.then(async () => {
@@ -180,32 +188,38 @@ export class Shard implements LogShard, EmptiedShard {
         await this.#host.dropSnapshotsBelow(group, index);
         await this.backend.dropBelow(group, lowestNumber);
       } catch (cause) {
-        this.#host.fail('what a snapshot made useless could not be removed', cause);
+        this.#host.fail('data made obsolete by a snapshot could not be deleted', cause);
       }
     });
     this.#emptyFilesSoon();
   }
 
-  /** Everything handed over so far is durable, or rejected, and nothing is being removed. From then on no file is emptied. */
+  /**
+   * Resolves once all submitted writes are durable or rejected, and no deletion is running. It also stops
+   * file reclamation permanently.
+   */
   async idle(): Promise<void> {
     this.isEnding = true;
     await this.#running;
     await this.#compaction;
   }
 
-  /** The storage is poisoned: what waits hears why. What is under way hears it from its own commit. */
+  /**
+   * Rejects all queued jobs after the storage has been poisoned. The job in progress is settled by its own
+   * commit.
+   */
   rejectQueued(failure: StorageFailed): void {
     for (const turn of this.#queue.splice(0)) for (const { reject } of requestsOf(turn)) reject(failure);
   }
 
-  /** Behind all that is being removed, so once for many floors. */
+  /** Schedules file reclamation after all pending deletions, so that it runs once for several compactions. */
   #emptyFilesSoon(): void {
     if (this.#willEmptyFiles) return;
     this.#willEmptyFiles = true;
     this.#compaction = this.#compaction.then(async () => {
       this.#willEmptyFiles = false;
       await emptyFiles(this).catch((cause: unknown) => {
-        this.#host.fail('files that are hardly needed could not be emptied', cause);
+        this.#host.fail('mostly obsolete segment files could not be reclaimed', cause);
       });
     });
   }
@@ -234,17 +248,18 @@ export class Shard implements LogShard, EmptiedShard {
   }
 
   /**
-   * Does the work of each turn, then tells. This and what it waits for are kept small: V8 saves all variables of an async function
-   * at each `await`, and what few commits need would cost every one of them.
+   * The writer loop: runs each queued job, then resolves its promises. This function and those it awaits are
+   * kept small, because V8 saves all variables of an async function at each `await`, so rarely used code
+   * would slow every commit.
    */
   async #run(): Promise<void> {
-    // Whatever else is handed over in this run of the event loop's code shares the first commit.
+    // Yield once, so that all writes submitted in the same synchronous run share the first commit.
     await null;
     for (let turn = this.#queue.shift(); turn !== undefined; turn = this.#queue.shift()) {
       try {
         const tell = await this.#beginTurn(turn);
         this.#memory?.release();
-        // Another shard may have failed meanwhile; this is durable all the same.
+        // Resolve even if another shard has failed in the meantime, because this commit is durable.
         this.#underWay = 0;
         tell();
       } catch (cause) {
@@ -254,7 +269,7 @@ export class Shard implements LogShard, EmptiedShard {
     this.#running = null;
   }
 
-  /** @returns what tells of it, once it is done. */
+  /** Starts a job. When it is done, the result is a function that resolves its callers' promises. */
   #beginTurn(turn: Batch | PendingFill): Promise<() => void> {
     this.#underWay = requestsOf(turn).length;
     if (turn instanceof Batch) turn.pack(this.#compression, this.#memory?.take);
@@ -279,8 +294,8 @@ export class Shard implements LogShard, EmptiedShard {
   }
 
   async #writeWhatGoesFirst(drafts: readonly Draft[]): Promise<void> {
-    // A block of a term is submitted only after that term's hard state is durable: a block ahead of the
-    // hard state then proves that the hard state was lost, and a vote is never guessed.
+    // A block is submitted only after the hard state of its term is durable. A block with a higher term than
+    // the hard state then proves that the hard state was lost, so recovery never has to guess a vote.
     await Promise.all(
       drafts.map(({ log, hardState }) => hardState && this.#host.saveHardState(log.group, hardState)),
     );
@@ -332,7 +347,7 @@ export class Shard implements LogShard, EmptiedShard {
     for (const { log, block } of sealed) {
       const location = locations[position];
       position += 1;
-      if (location === undefined) throw new Error('the backend did not say where a block is');
+      if (location === undefined) throw new Error('the backend returned no location for a block');
       const stored = { header: block.header, location };
       if (block.header.repairs) log.blocks.fill(stored);
       else log.blocks.add(stored);
@@ -344,15 +359,20 @@ export class Shard implements LogShard, EmptiedShard {
     this.#host.synced({ blocks: sealed.length, bytes, rawBytes, tookMs });
   }
 
-  /** The floor is durable before any block goes: in between, what lies below it is dead but harmless. */
+  /**
+   * Advances a log's floor (compaction point). The floor is made durable before any block is deleted; until
+   * then the blocks below it are obsolete but harmless.
+   */
   async #moveFloor(log: GroupLog, floor: LogFloor): Promise<void> {
     const { index, term } = floor;
-    // Where it lies in what is missing, or behind it, the log is replaced: whoever wrote it knew of no such entry.
+    // A floor inside or after a hole replaces the whole log, because the caller did not know of any entry
+    // there.
     const isWithin = index <= lastBefore(log.holes(), log.end);
     const agrees = index === log.floor.index || (isWithin && log.termAt(index) === term);
     if (!agrees) log.blocks.clear();
     const needed = log.blocks.dropThrough(index, log.nextNumber);
-    // Where the end of the log is missing, the last block is all that tells of it.
+    // Keep the last block: if the log's last entries are missing, it is the only record of where the log
+    // ends.
     const lowestNumber = agrees && log.end.index > index ? Math.min(needed, log.end.number) : needed;
     const { durableNumber } = log;
     await this.#host.saveFloor(log.group, { ...floor, lowestNumber, durableNumber });
@@ -368,7 +388,7 @@ const blockOf = ({ block }: NextBlock): SealedBlock => block;
 const needsMoreThanItsBlock = ({ log, hardState }: Draft): boolean =>
   hardState !== null || log.openRecord !== null;
 
-/** Whoever waits for it. */
+/** Returns the requests that are waiting for a job. */
 function requestsOf(turn: Batch | PendingFill): readonly { readonly reject: (error: Error) => void }[] {
   return turn instanceof Batch ? turn.writes : [turn];
 }

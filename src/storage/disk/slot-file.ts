@@ -2,10 +2,13 @@ import { bufferOf } from '../../doors/buffer-of.ts';
 import type { Disk, DiskFile } from '../../doors/disk.ts';
 import { type DecodedRecord, decodeRecord, encodeRecordWithin } from './record.ts';
 
-/** One sector, which a disk writes whole or not at all; a torn one shows by its checksum. */
+/**
+ * The size of a slot: one sector, which a disk writes atomically. The checksum detects a slot that is torn
+ * anyway.
+ */
 const SLOT_BYTES = 512;
 
-/** A file of small records in slots of fixed size, each overwritten in place. */
+/** A file of small records in fixed-size slots, each of which is overwritten in place. */
 export class SlotFile {
   readonly #file: DiskFile;
   readonly #seed: number;
@@ -16,9 +19,10 @@ export class SlotFile {
   }
 
   /**
-   * Makes the file when it is missing; the caller syncs the folder.
+   * Opens the file, creating it if it is missing. The caller must sync the directory. If reading fails, the
+   * file is closed again.
    *
-   * @returns what stands in its slots too, in order. One that cannot be read is not left open.
+   * @returns the file and the records in its slots, in order.
    */
   static async open(
     disk: Disk,
@@ -43,17 +47,25 @@ export class SlotFile {
     return slots;
   }
 
-  /** Not durable before `sync`. @throws RangeError when the value does not fit. */
+  /**
+   * Writes a value to a slot. It is not durable until `sync`.
+   *
+   * @throws RangeError if the value does not fit.
+   */
   async write(slot: number, value: unknown): Promise<void> {
     await this.writeEncoded(slot, this.encode(value));
   }
 
-  /** What `writeEncoded` takes. @throws RangeError when the value does not fit. */
+  /**
+   * Encodes a value for `writeEncoded`.
+   *
+   * @throws RangeError if the value does not fit.
+   */
   encode(value: unknown): Buffer {
     return encodeRecordWithin(SLOT_BYTES, value, this.#seed);
   }
 
-  /** Not durable before `sync`. */
+  /** Writes an encoded value to a slot. It is not durable until `sync`. */
   writeEncoded(slot: number, bytes: Buffer): Promise<void> {
     return this.#file.write(slot * SLOT_BYTES, bytes);
   }

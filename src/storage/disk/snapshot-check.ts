@@ -7,10 +7,13 @@ const READ_BYTES = 1024 * 1024;
 
 export type CheckedSnapshot =
   | { readonly isWhole: true; readonly meta: SnapshotMeta; readonly sums: ContentSums }
-  /** `meta` is what its record says, if that can be read. */
+  /** A damaged snapshot. `meta` is its metadata record, or null if that is unreadable too. */
   | { readonly isWhole: false; readonly meta: SnapshotMeta | null; readonly why: string };
 
-/** Whether a file is what was once written under its name, down to the last byte of its content. */
+/**
+ * Verifies a snapshot file: its metadata record must match its name, and its entire content must match the
+ * digest.
+ */
 export async function checkSnapshot(
   name: string,
   seed: number,
@@ -22,8 +25,9 @@ export async function checkSnapshot(
     why,
   });
   const meta = await readSnapshotRecord(read, seed);
-  if (meta === null) return changed(null, 'its record cannot be read');
-  if (snapshotName(meta) !== name) return changed(meta, `its record is that of ${snapshotName(meta)}`);
+  if (meta === null) return changed(null, 'its metadata record cannot be read');
+  if (snapshotName(meta) !== name)
+    return changed(meta, `its metadata record belongs to ${snapshotName(meta)}`);
   const contentAt = contentOffset(meta);
   const digest = sha256();
   const sums = new ContentSums();
@@ -37,5 +41,5 @@ export async function checkSnapshot(
   }
   return digest.finish() === meta.digest
     ? { isWhole: true, meta, sums }
-    : changed(meta, 'its digest is wrong');
+    : changed(meta, 'its digest does not match');
 }

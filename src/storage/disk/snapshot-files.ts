@@ -19,52 +19,63 @@ import {
 } from './snapshot-record.ts';
 
 const ASIDE = '.new';
-/** Synced that often: one sync of gigabytes would hold up those of the log. */
+/**
+ * A snapshot is synced each time this many bytes are written, because one sync of gigabytes would delay the
+ * log's syncs.
+ */
 const SYNC_EVERY_BYTES = 32 * 1024 * 1024;
 
 /**
- * Snapshots as files, one each, and few of them: the newest, the oldest that no floor passed, the one that
- * was read last, which may be on its way to a follower, and those that are held. In a file is room for the meta record, then the
- * content. The content is streamed to a file aside, then comes the record with size and digest, then sync,
- * rename, sync of the folder. A file aside is no snapshot; one that does not match its record and its digest
- * is passed over.
+ * Stores a group's snapshots, one file each. It retains the newest, the oldest at or above the compaction
+ * point, the one read most recently (which may be in transfer to a follower), and any that are held.
  *
- * A range that is read is checked where the whole was found good since the storage was opened, as the latest and those
- * written since were. Of others it is not: whoever puts a whole together compares its digest.
+ * A file has reserved space for the metadata record, followed by the content. The content is streamed to a
+ * temporary file, then the record with size and digest is written, the file is synced and renamed, and the
+ * folder is synced. Temporary files, and files that do not match their record or digest, are ignored.
+ *
+ * Range reads are verified only for snapshots that were fully verified since the storage was opened: the
+ * latest one, and those written since. For the others, the receiver checks the digest of the assembled
+ * content.
  */
 export class SnapshotFiles implements SnapshotStorage {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #seed: number;
   readonly #failure: () => StorageFailed | null;
-  /** The last one found good. */
+  /** The newest snapshot known to be intact. */
   #verified: SnapshotMeta | null = null;
-  /** Newer than the latest, and not whole: the last entry of the newest of them, by its name. */
+  /**
+   * The position, taken from the file name, of the newest damaged snapshot that is newer than the latest
+   * intact one.
+   */
   #damagedAhead: LogPosition | null = null;
-  /** Of those found good, by name. */
+  /** The per-piece checksums of the verified snapshots, by file name. */
   readonly #sums = new Map<string, { readonly meta: SnapshotMeta; readonly sums: ContentSums }>();
-  /** The highest durable floor that was told. */
+  /** The highest durable compaction point passed to `dropBelow`. */
   #floor: Index = 0;
-  /** The name of the one read last. */
+  /** The file name of the most recently read snapshot. */
   #lastRead: string | null = null;
   readonly #held = new Set<{ readonly name: string }>();
-  /** Not told as durable yet: nothing of theirs is removed by others. */
+  /** The snapshot writes that have not resolved yet. Pruning does not delete their files. */
   readonly #writes = new Set<{ readonly name: string }>();
   #thinning: Promise<void> = Promise.resolve();
   #folderIsDurable = false;
   #cleared: Promise<void> | null = null;
   #asides = 0;
-  /** Names given, and how many of them are durable: an earlier process may have left one that is not. */
+  /**
+   * The number of renames so far; `#durableRenames` counts the synced ones. It starts at 1 because an earlier
+   * process may have left an unsynced rename.
+   */
   #renames = 1;
   #durableRenames = 0;
   readonly #underWay = new Set<Promise<unknown>>();
 
-  /** @param failure - why nothing may be touched any more: the storage failed, or is closed. */
+  /** `options.failure` returns the error to reject with once the storage has failed or is closed. */
   constructor(
     disk: Disk,
     place: {
       readonly directory: string;
-      /** What the checksums of this storage's records begin with. */
+      /** The initial value of this storage's record checksums. */
       readonly seed: number;
       readonly failure: () => StorageFailed | null;
     },
@@ -89,7 +100,10 @@ export class SnapshotFiles implements SnapshotStorage {
     return null;
   }
 
-  /** As `latest` found it the last time: a damaged snapshot that is newer than that one; null when there is none. */
+  /**
+   * The position of a damaged snapshot newer than the one that `latest` last returned, or null if there is
+   * none.
+   */
   get damagedAhead(): LogPosition | null {
     return this.#damagedAhead;
   }
@@ -97,13 +111,13 @@ export class SnapshotFiles implements SnapshotStorage {
   async read(meta: SnapshotMeta, range: SnapshotRange): Promise<Uint8Array> {
     const { offset, length } = rangeWithin(range, meta.size);
     const name = snapshotName(meta);
-    // Whoever holds one needs no second place for it.
+    // A held snapshot is retained anyway, so it does not take the "most recently read" slot.
     if (![...this.#held].some((hold) => hold.name === name)) this.#lastRead = name;
     const file = await this.#openIfThere(name);
-    if (file === null) throw new SnapshotMismatch(`${this.#path(name)} is not kept any more`);
+    if (file === null) throw new SnapshotMismatch(`${this.#path(name)} is no longer retained`);
     return closing(file, async () => {
       if (!(await this.#holds(file, meta))) {
-        throw new SnapshotMismatch(`${this.#path(name)} is another snapshot than that of ${meta.digest}`);
+        throw new SnapshotMismatch(`${this.#path(name)} is not the snapshot with digest ${meta.digest}`);
       }
       return this.#readContent(file, meta, { offset, length });
     });
@@ -122,11 +136,11 @@ export class SnapshotFiles implements SnapshotStorage {
     const isThere = bytes.length >= first + length;
     const isRight = sums === null || (bytes.length === wider.length && sums.match(wider.offset, bytes));
     if (isThere && isRight) return bytes.subarray(first, first + length);
-    // It is not the latest any more: the next that asks for that has every byte of it read again.
+    // Clear the cached verification, so that the next call to `latest` reads the whole snapshot again.
     if (this.#verified !== null && sameSnapshot(this.#verified, meta)) this.#verified = null;
     throw new SnapshotDamaged(
       isThere
-        ? `${this.#path(name)} was changed after it was written: bytes ${offset} to ${offset + length} of its content, or some beside them`
+        ? `${this.#path(name)} was corrupted after it was written, in or near bytes ${offset} to ${offset + length} of its content`
         : `${this.#path(name)} ends before byte ${offset + length} of its content`,
     );
   }
@@ -135,11 +149,12 @@ export class SnapshotFiles implements SnapshotStorage {
     const hold = { name: snapshotName(meta) };
     this.#held.add(hold);
     const release = (): void => {
-      // What cannot be removed now goes with the next that can: nobody waits for it.
+      // Prune in the background. Files that cannot be deleted now are deleted by a later prune.
       if (this.#held.delete(hold)) this.#thin().catch(() => {});
     };
     try {
-      // A removal that was decided before may be under way: what is there after it stays.
+      // A prune that started before this hold may still delete the file. If the file exists afterwards, it
+      // will stay.
       await this.#thinning.catch(() => {});
       await this.read(meta, { offset: 0, length: 0 });
     } catch (error) {
@@ -167,22 +182,24 @@ export class SnapshotFiles implements SnapshotStorage {
     }
   }
 
-  /** A floor became durable: what lies below it is of no use, but for the only good one. */
+  /** Deletes the snapshots below a newly durable compaction point, but never the only intact one. */
   async dropBelow(index: Index): Promise<void> {
     this.#floor = Math.max(this.#floor, index);
     await this.#thin();
   }
 
-  /** Nothing is under way on the disk any more; nothing begins once the storage has failed. */
+  /**
+   * Resolves when the disk operations in flight have settled. No new ones start once the storage has failed.
+   */
   async idle(): Promise<void> {
     await Promise.allSettled([...this.#underWay]);
   }
 
   /**
-   * Removes what an interrupted write left, and makes the names durable that an earlier process may have
-   * left in the cache only: a floor may come to stand on them.
+   * Deletes the remains of interrupted writes, and syncs file names that an earlier process may have left
+   * only in the page cache, because a compaction point may come to rely on them.
    *
-   * @returns whether there is a folder.
+   * @returns whether the snapshot folder exists.
    */
   async #prepare(): Promise<boolean> {
     if ((await this.#list()) === null) return false;
@@ -200,7 +217,7 @@ export class SnapshotFiles implements SnapshotStorage {
   async #makeFolder(): Promise<void> {
     if (this.#folderIsDurable) return;
     const parent = this.#directory.slice(0, this.#directory.lastIndexOf('/'));
-    await this.#step('making the folder', async () => {
+    await this.#step('creating the folder', async () => {
       await this.#disk.makeDirectory(this.#directory);
       await this.#disk.syncDirectory(parent);
     });
@@ -230,7 +247,7 @@ export class SnapshotFiles implements SnapshotStorage {
       meta = await closing(file, () => this.#stream(file, content));
       await this.#rename(aside, name);
     } catch (error) {
-      // If it stays, it goes when the storage is opened again.
+      // If this fails, the temporary file is deleted at the next open.
       await this.#remove(aside).catch(() => {});
       throw error;
     }
@@ -241,24 +258,24 @@ export class SnapshotFiles implements SnapshotStorage {
     }
     if (found === 'missing' || found.digest !== meta.digest) {
       throw new SnapshotMismatch(
-        `${this.#path(name)} went as soon as it was there: a floor passed it, or another took its place`,
+        `${this.#path(name)} was removed right after it was written: the log was compacted beyond it, or another snapshot replaced it`,
       );
     }
     return meta;
   }
 
-  /** One after another: two would remove the same file. */
+  /** Deletes unneeded snapshots. Runs are serialized, because two could try to delete the same file. */
   #thin(): Promise<void> {
     this.#thinning = this.#thinning.catch(() => {}).then(() => this.#removeSuperfluous());
     return this.#thinning;
   }
 
   /**
-   * Removes those older than the last one found good, which is durable: what lies between it and the oldest
-   * that no floor passed serves nobody. Nothing goes while a floor is ahead of it: it is not the newest then.
+   * Deletes the unneeded snapshots older than the newest verified one, which is durable. Nothing is deleted
+   * while the compaction point is beyond the verified snapshot, because a newer one must then exist.
    */
   async #removeSuperfluous(): Promise<void> {
-    // Only what is known already: this is no time to read a whole snapshot.
+    // Use only the cached verification, to avoid reading a whole snapshot here.
     const good = this.#verified;
     if (good === null || good.index < this.#floor) return;
     const newest = snapshotName(good);
@@ -306,7 +323,7 @@ export class SnapshotFiles implements SnapshotStorage {
     });
   }
 
-  /** `changed` when it is not what was once written under that name. */
+  /** Verifies a snapshot file in full. Returns `changed` if it is corrupt. */
   async #verify(name: string): Promise<SnapshotMeta | 'missing' | 'changed'> {
     const file = await this.#openIfThere(name);
     if (file === null) return 'missing';
@@ -320,7 +337,7 @@ export class SnapshotFiles implements SnapshotStorage {
     return checked.meta;
   }
 
-  /** Whether an open file is of that very snapshot: one of the same index and term may take its place. */
+  /** Whether an open file holds exactly this snapshot, and not a replacement with the same index and term. */
   async #holds(file: DiskFile, meta: SnapshotMeta): Promise<boolean> {
     const known = this.#verified;
     if (known !== null && sameSnapshot(known, meta)) return true;
@@ -344,17 +361,20 @@ export class SnapshotFiles implements SnapshotStorage {
     return this.#step(`removing ${name}`, () => this.#disk.remove(this.#path(name)));
   }
 
-  /** In the order of their indexes. */
+  /** Returns the names of the snapshot files in index order. */
   async #names(): Promise<string[]> {
     return ((await this.#list()) ?? []).filter((name) => isSnapshotName(name)).sort();
   }
 
-  /** null when there is no folder. */
+  /** Lists the snapshot folder, or returns null if it does not exist. */
   #list(): Promise<string[] | null> {
     return this.#step('listing the folder', () => this.#disk.list(this.#directory).catch(nullWhenMissing));
   }
 
-  /** One step on the disk; none is taken once the storage has failed or is closed. */
+  /**
+   * Runs one disk operation and wraps its error in StorageFailed. Throws without running it once the storage
+   * has failed or is closed.
+   */
   async #step<T>(what: string, take: () => Promise<T>): Promise<T> {
     const failure = this.#failure();
     if (failure !== null) throw failure;

@@ -5,19 +5,22 @@ import { decodeRecord, encodeRecord, RECORD_HEAD_BYTES, recordLength } from './r
 
 const NAME = /^\d{16}-\d{16}\.snapshot$/;
 const ROOM_BYTES = 64 * 1024;
-/** A record longer than this was never written: it is not read into memory to find out. */
+/**
+ * The maximum length of a snapshot's metadata record. A longer declared length must be corrupt, so it is not
+ * read into memory.
+ */
 const RECORD_BYTES_MAX = 1024 * 1024;
 
-/** What is known of a snapshot before its content is. */
+/** The part of a snapshot's metadata that is known before its content is written. */
 export type SnapshotPlace = Pick<SnapshotMeta, 'index' | 'term' | 'configuration'>;
 
-/** Sorts by index, then by term. */
+/** Returns a snapshot's file name. The names sort by index, then by term. */
 export function snapshotName({ index, term }: { readonly index: number; readonly term: number }): string {
   const padded = (value: number): string => String(value).padStart(16, '0');
   return `${padded(index)}-${padded(term)}.snapshot`;
 }
 
-/** What a file is of, by its name alone. */
+/** Extracts the index and term from a snapshot's file name. */
 export function placeOfName(name: string): { readonly index: number; readonly term: number } {
   const [index = 0, term = 0] = name.split('-').map((part) => Number.parseInt(part, 10));
   return { index, term };
@@ -28,22 +31,22 @@ export function isSnapshotName(name: string): boolean {
 }
 
 /**
- * Where the content begins. Before it stands the record, which is written last, when size and digest are
- * known: so there is room for the longest that it can come to be.
+ * Returns the file offset of a snapshot's content. The metadata record precedes the content but is written
+ * last, once size and digest are known, so space is reserved for its longest possible form.
  *
- * @throws StorageFailed when the configuration is too long for any.
+ * @throws StorageFailed if the configuration is too large for a record.
  */
 export function contentOffset({ index, term, configuration }: SnapshotPlace): number {
   const longest = { index, term, configuration, size: Number.MAX_SAFE_INTEGER, digest: '0'.repeat(64) };
   const { length } = encodeRecord(longest, 0);
   if (length <= RECORD_BYTES_MAX) return Math.ceil(length / ROOM_BYTES) * ROOM_BYTES;
   throw new StorageFailed(
-    `the configuration takes ${length} bytes; a snapshot has ${RECORD_BYTES_MAX} for it. Shorten the ` +
+    `the configuration takes ${length} bytes, but a snapshot allows at most ${RECORD_BYTES_MAX}. Shorten the ` +
       'metadata of the members.',
   );
 }
 
-/** The record at the start of a file; null when there is none, or another than was written. */
+/** Reads the metadata record at the start of a snapshot file. Returns null if it is missing or corrupt. */
 export async function readSnapshotRecord(
   read: (offset: number, length: number) => Promise<Uint8Array>,
   seed: number,

@@ -3,32 +3,35 @@ import type { Disk } from '../../doors/disk.ts';
 import type { StorageSpace } from '../contract.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 
-/** Also while it is nearly full, when nothing is written that could make it ask. */
+/**
+ * The interval between free-space checks. While the disk is nearly full a timer drives them, since there may
+ * be no writes.
+ */
 const ASK_EVERY_MS = 1_000;
-/** Of the reserve: written so much, it asks again, however near the bound it is. */
+/** However little space is left, writes trigger a check at most once per 1/64 of the reserve written. */
 const ASK_OFTENEST = 64;
 const RESERVE_BYTES = 128 * 1024 * 1024;
-/** Of the disk: the default is no more than this part of it. */
+/** The default reserve is at most the disk size divided by this. */
 const RESERVE_OF_DISK = 20;
 
 /**
- * How much room there is where the storage is, so that it is known before a write fails for want of it. Asked beside
- * the writes, which never wait for it: a second after the last answer, and as soon as this storage alone may have
- * written what was left above the reserve. While nothing is written nothing is asked; what others write meanwhile shows
- * with the next write.
+ * Monitors the free space on the storage's disk, so that a shortage is known before a write fails. Writes
+ * trigger the checks but never wait for them: one second after the last result, or as soon as this storage
+ * alone may have used up the space above the reserve. An idle storage does not check unless the disk is
+ * nearly full, so space used by other programs is noticed at the next write.
  */
 export class SpaceWatch {
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #directory: string;
-  /** null: the default. */
+  /** The configured reserve, or null for the default. */
   readonly #reserveBytes: number | null;
   readonly #tell: (space: StorageSpace) => void;
   #nearlyFull = false;
   #isAsking = false;
   #isStopped = false;
   #timer: TimerHandle | null = null;
-  /** When it was answered last. */
+  /** The time at which the last check finished. */
   #answeredAt: number;
   #bytesSince = 0;
   #askAfterBytes = Number.POSITIVE_INFINITY;
@@ -46,7 +49,7 @@ export class SpaceWatch {
     this.#ask();
   }
 
-  /** So many bytes were added to the disk. */
+  /** Records that `bytes` were written to the disk, and starts a check if one is due. */
   written(bytes: number): void {
     this.#bytesSince += bytes;
     if (this.#isAsking || this.#isStopped) return;
@@ -63,11 +66,11 @@ export class SpaceWatch {
 
   #ask(): void {
     this.#isAsking = true;
-    // What is written from here on may be counted twice, which makes it ask a little early.
+    // Bytes written from now on may be counted twice, which only makes the next check slightly early.
     this.#bytesSince = 0;
     this.#disk.space(this.#directory).then(
       ({ freeBytes, totalBytes }) => this.#answered(freeBytes, totalBytes),
-      // A disk that cannot tell is not known to be full, or to have room again.
+      // If the disk cannot report its free space, the previous state is kept.
       () => this.#asked(),
     );
   }
@@ -76,7 +79,8 @@ export class SpaceWatch {
     if (this.#isStopped) return;
     const reserveBytes =
       this.#reserveBytes ?? Math.min(RESERVE_BYTES, Math.floor(totalBytes / RESERVE_OF_DISK));
-    // Half as much again, or it would step aside and come back with every file that goes.
+    // Require 1.5 times the reserve to recover. Without this hysteresis the state would flip with every
+    // deleted file.
     const enoughBytes = reserveBytes + Math.ceil(reserveBytes / 2);
     this.#nearlyFull = freeBytes < (this.#nearlyFull ? enoughBytes : reserveBytes);
     this.#askAfterBytes = Math.max(freeBytes - reserveBytes, reserveBytes / ASK_OFTENEST);

@@ -9,7 +9,10 @@ import { nodeWork } from '../../doors/node-work.ts';
 import type { Random } from '../../doors/random.ts';
 import type { Work } from '../../doors/work.ts';
 
-/** The doors that a storage on disk goes through. */
+/**
+ * The platform interfaces through which a file storage accesses time, randomness, disk, worker threads and
+ * LevelDB.
+ */
 export interface StorageDoors {
   readonly clock: Clock;
   readonly random: Random;
@@ -18,7 +21,7 @@ export interface StorageDoors {
   readonly openDatabase: OpenDatabase;
 }
 
-/** The machine's own. */
+/** Returns the real Node.js implementations of the storage's platform interfaces. */
 export function nodeStorageDoors(): StorageDoors {
   return {
     clock: nodeClock(),

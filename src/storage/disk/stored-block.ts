@@ -4,18 +4,19 @@ import type { Backend, BlockLocation } from './backends/backend.ts';
 import { bodyIsIntact, isWhole, readEntries } from './block.ts';
 import type { BlockHeader } from './block-header.ts';
 
-/** A whole block, and where it is. */
+/** The header and location of a block that was intact when it was scanned or written. */
 export interface StoredBlock {
   readonly header: BlockHeader;
   readonly location: BlockLocation;
 }
 
 /**
- * The entries of a block that was found whole, or written: it may have been damaged since.
+ * Reads, verifies and decodes a block's entries. The block may have been damaged since it was scanned or
+ * written.
  *
- * @param ahead - its bytes, if they were read with others.
- * @throws Error when it cannot be read, is not what was written, or cannot be decoded. Whoever opens the storage next
- *   finds it damaged, if it is.
+ * @param prefetched - The block's bytes, if they were already read together with other blocks.
+ * @throws Error if the block is unreadable, corrupt or undecodable. If it really is damaged, the next open
+ *   detects that too.
  */
 export async function entriesOf(
   block: StoredBlock,
@@ -27,7 +28,11 @@ export async function entriesOf(
   return readEntries(block.header, bytes, work);
 }
 
-/** Whether it is there, header and body. @throws Error when it is not. Whoever opens the storage next finds that too. */
+/**
+ * Verifies a block's header and body on disk.
+ *
+ * @throws Error if the block is unreadable or corrupt. The next open detects that too.
+ */
 export async function checkBlock(
   block: StoredBlock,
   { backend, seed }: { readonly backend: Backend; readonly seed: number },
@@ -48,5 +53,5 @@ async function bytesOf(
     throw error;
   }
   await backend.doubt(location);
-  throw new Error('its checksum is wrong');
+  throw new Error('the block checksum does not match');
 }

@@ -4,24 +4,28 @@ import { headerLength } from './block-header.ts';
 import type { GroupLog } from './group-log.ts';
 
 /**
- * Files are emptied when no more than this part of them has to be written again for that. So a shard writes that much more at
- * most, and holds little more than eight times what its logs need.
+ * Files are reclaimed only if at most this fraction of their bytes must be rewritten. This bounds the extra
+ * writes to 1/8, and the size of a shard to about eight times its live data.
  */
 const NEEDED_PART_MAX = 1 / 8;
-/** Nor is much more than this written again at once: until files go for it, it takes room that may be short. */
+/**
+ * The approximate limit on the bytes rewritten in one round. The copies take disk space, which may be scarce,
+ * until the old files are deleted.
+ */
 const MOVED_BYTES = 16 * 1024 * 1024;
 
-/** A log that needs few of its old blocks, and keeps whole files for them. */
+/** A log that keeps whole files alive for the sake of a few old blocks. */
 export interface Straggler {
   readonly log: GroupLog;
-  /** It is to need none of its blocks up to this number. */
+  /** The log's entries are to be moved out of all blocks up to this number. */
   readonly upTo: number;
 }
 
 /**
- * Those that keep the oldest files, as many of these as are worth it together.
+ * Selects the logs whose entries should be moved, so that as many of the oldest files as is worthwhile can be
+ * deleted.
  *
- * @param logOf - null for a log that is not open: what it needs stays where it is.
+ * @param logOf - Returns null for a log that is not open. The files that such a log needs are skipped.
  */
 export function findStragglers(
   files: readonly HeldFile[],
@@ -48,7 +52,7 @@ export function findStragglers(
   );
 }
 
-/** What one log needs of its blocks, in the order of their numbers. */
+/** Sums the sizes of one log's live blocks, in block number order. */
 class Needs {
   readonly log: GroupLog;
   upTo = 0;
@@ -67,7 +71,7 @@ class Needs {
       .sort((a, b) => a.number - b.number);
   }
 
-  /** @returns the bytes of those up to this number that were not added before. */
+  /** Adds the blocks up to `number`, and returns the size of those that were not added before. */
   addUpTo(number: number): number {
     let bytes = 0;
     for (let block = this.#blocks[this.#added]; block !== undefined && block.number <= number; ) {
@@ -79,7 +83,7 @@ class Needs {
     return bytes;
   }
 
-  /** All that was added is worth it. */
+  /** Selects all blocks added so far to be moved. */
   choose(): void {
     this.upTo = this.#addedUpTo;
   }

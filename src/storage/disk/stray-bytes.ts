@@ -2,9 +2,9 @@ import type { GroupId } from '../../raft/identity.ts';
 import type { Stray } from './recover.ts';
 
 /**
- * Bytes of a shard that belong to no block that can be named. They may have been a block of any group, but what
- * stands before a whole block of a group tells that group nothing: whichever of its blocks was there is
- * missing in the row of its numbers.
+ * Tracks the bytes of a shard that cannot be attributed to any block. They could have been a block of any
+ * group. Only those after a group's last intact block matter to that group, because an earlier loss shows as
+ * a gap in its block numbers.
  */
 export class StrayBytes {
   readonly #afterWhole = new Map<GroupId, Stray>();
@@ -14,17 +14,17 @@ export class StrayBytes {
     return this.#all;
   }
 
-  /** What lies after the last whole block of the group. */
+  /** Returns the worst kind of stray bytes after the group's last intact block. */
   after(group: GroupId): Stray {
     return this.#afterWhole.get(group) ?? this.#all;
   }
 
-  /** The next bytes of the shard are a whole block of this group. */
+  /** Records that the next bytes of the shard are an intact block of this group. */
   passWhole(group: GroupId): void {
     this.#afterWhole.set(group, 'none');
   }
 
-  /** The next bytes of the shard are stray. */
+  /** Records that the next bytes of the shard belong to no identifiable block. */
   pass(stray: Stray): void {
     this.#all = worse(this.#all, stray);
     for (const [group, known] of this.#afterWhole) this.#afterWhole.set(group, worse(known, stray));

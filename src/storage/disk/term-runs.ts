@@ -1,6 +1,9 @@
 import type { Entry, Index, Term, TermRun } from '../../raft/log/entry.ts';
 
-/** The terms of a log from its floor to its end, without the entries: what every consistency check needs. */
+/**
+ * The terms of a log from its floor (compaction point) to its end, without the entries. Consistency checks
+ * need nothing more.
+ */
 export class TermRuns {
   readonly floorIndex: Index;
   readonly floorTerm: Term;
@@ -13,7 +16,7 @@ export class TermRuns {
     this.#lastIndex = floor.index;
   }
 
-  /** The terms that a recovered log says it has. */
+  /** Creates the term runs of a recovered log. */
   static of(log: {
     readonly floor: { readonly index: Index; readonly term: Term };
     readonly runs: readonly TermRun[];
@@ -27,7 +30,7 @@ export class TermRuns {
     return terms;
   }
 
-  /** `floorIndex` when there is nothing after the floor. */
+  /** The index of the last entry, or `floorIndex` if the log is empty. */
   get lastIndex(): Index {
     return this.#lastIndex;
   }
@@ -40,7 +43,7 @@ export class TermRuns {
     return this.#runs;
   }
 
-  /** null before the floor and beyond the end. */
+  /** Returns the term at an index, or null if the index is below the floor or beyond the end. */
   termAt(index: Index): Term | null {
     if (index === this.floorIndex) return this.floorTerm;
     if (index < this.floorIndex || index > this.#lastIndex) return null;
@@ -51,7 +54,7 @@ export class TermRuns {
     return null;
   }
 
-  /** Removes everything from `index` on; `index` lies after the floor. */
+  /** Truncates the log from `index` on. `index` must be above the floor. */
   cutFrom(index: Index): void {
     if (index > this.#lastIndex) return;
     this.#lastIndex = index - 1;
@@ -62,13 +65,18 @@ export class TermRuns {
     this.appendRun(entry.term, this.#lastIndex + 1, entry.index);
   }
 
-  /** Appends `from` .. `to` inclusive, all of one term; `from` follows the end. */
+  /**
+   * Appends entries `from` .. `to` inclusive, all of one term. `from` must directly follow the last index.
+   */
   appendRun(term: Term, from: Index, to: Index): void {
     if (this.#runs.length === 0 || this.lastTerm !== term) this.#runs.push({ term, firstIndex: from });
     this.#lastIndex = to;
   }
 
-  /** The same log with a floor further on; empty when the two disagree at that place. */
+  /**
+   * Returns a copy that is compacted up to `floor`. The copy is empty if the log does not have that term at
+   * that index.
+   */
   withFloor(floor: { readonly index: Index; readonly term: Term }): TermRuns {
     if (this.termAt(floor.index) !== floor.term) return new TermRuns(floor);
     const runs: TermRun[] = [];

@@ -5,26 +5,29 @@ import { codeOf, namesIn, removeFolder } from './folder-tree.ts';
 
 const ASIDE = '.partial';
 
-/** Where something is made before it is shown. */
+/** The temporary folders in which a result is built before it is published. */
 export interface Aside {
-  /** This folder becomes the target. */
+  /** The folder that is renamed to the target on success. */
   readonly result: string;
-  /** For copies and the like; nothing of it stays. */
+  /** A folder for temporary copies. It is always deleted afterwards. */
   readonly scratch: string;
 }
 
-/** What `build` gives; `show` false: nothing is to be shown, and nothing stays. */
+/**
+ * The result of `build`. If `publish` is false, the staged folder is discarded instead of becoming the
+ * target.
+ */
 export interface Built<T> {
   readonly value: T;
   readonly show: boolean;
 }
 
 /**
- * Makes a folder as a whole or not at all. It is built beside the target, and takes its name by one rename once
- * everything in it is durable; whatever fails before, or ends `build`, leaves nothing. What a killed process
- * leaves has a name of its own, which no replica is started on, and the next attempt says so.
+ * Creates a folder atomically. It is built next to the target and renamed into place once all its content is
+ * durable. If `build` or any earlier step fails, nothing is left behind. A killed process leaves only a
+ * `.partial` folder, on which no replica is started and which the next attempt reports.
  *
- * @throws RecoveryRefused (`target-exists`, `wrong-options`), and what `build` throws.
+ * @throws RecoveryRefused (`target-exists`, `wrong-options`), and any error that `build` throws.
  */
 export async function buildAside<T>(
   disk: Disk,
@@ -34,11 +37,11 @@ export async function buildAside<T>(
   const out = withoutSlash(target);
   const aside = `${out}${ASIDE}`;
   await refuseWithoutFolder(disk, parentOf(out));
-  await refuseUnlessEmpty(disk, out, 'Name a folder that is not there yet.');
+  await refuseUnlessEmpty(disk, out, 'Choose a folder that does not exist yet.');
   await refuseUnlessEmpty(
     disk,
     aside,
-    'A run that was killed left it, or one is under way. Remove it if none is.',
+    'It belongs to a run that was killed or is still in progress. Remove it if no run is in progress.',
   );
   const result = `${aside}/result`;
   try {
@@ -47,12 +50,13 @@ export async function buildAside<T>(
     if (built.show) await show(disk, result, out);
     return built.value;
   } finally {
-    // A disk that does not let go of it now has failed before, or shows it to the next run.
+    // If the cleanup fails, either an earlier disk error is already being thrown or the next run reports the
+    // leftover.
     await forget(disk, aside).catch(() => {});
   }
 }
 
-/** For good: a power cut must not bring back what was told to be gone. */
+/** Deletes a folder and syncs its parent, so that power loss cannot bring it back. */
 async function forget(disk: Disk, folder: string): Promise<void> {
   await removeFolder(disk, folder);
   await disk.syncDirectory(parentOf(folder));
@@ -63,7 +67,7 @@ async function show(disk: Disk, result: string, out: string): Promise<void> {
   try {
     await disk.syncDirectory(parentOf(out));
   } catch (error) {
-    // Whether the name would outlive a power cut is not known: it must not be relied upon.
+    // The rename may not survive power loss, so remove the result rather than let it be relied on.
     await forget(disk, out).catch(() => {});
     throw error;
   }
@@ -76,7 +80,7 @@ async function rename(disk: Disk, from: string, to: string): Promise<void> {
     if (codeOf(cause) !== 'EXDEV' && codeOf(cause) !== 'EBUSY') throw cause;
     throw new RecoveryRefused(
       'target-exists',
-      `${to} is a file system of its own, so it cannot be put in place as a whole. Name a new folder in it.`,
+      `${to} is a separate file system, so it cannot be replaced atomically. Choose a new folder inside it.`,
       { cause },
     );
   }
@@ -88,7 +92,7 @@ async function refuseWithoutFolder(disk: Disk, folder: string): Promise<void> {
     throw error;
   });
   if (names !== null) return;
-  throw new RecoveryRefused('wrong-options', `out: there is no folder ${folder}; make it first`);
+  throw new RecoveryRefused('wrong-options', `out: the folder ${folder} does not exist; create it first`);
 }
 
 async function refuseUnlessEmpty(disk: Disk, folder: string, advice: string): Promise<void> {
@@ -102,7 +106,7 @@ async function refuseUnlessEmpty(disk: Disk, folder: string, advice: string): Pr
   if (names === null || names.length === 0) return;
   throw new RecoveryRefused(
     'target-exists',
-    `${folder} is there already and is not empty (${names.slice(0, 3).join(', ')}). ${advice}`,
+    `${folder} already exists and is not empty (${names.slice(0, 3).join(', ')}). ${advice}`,
   );
 }
 

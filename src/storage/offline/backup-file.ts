@@ -14,17 +14,17 @@ import { codeOf } from './folder-tree.ts';
 
 const READ_BYTES = 1024 * 1024;
 
-/** A backup of which every byte was found right. */
+/** A backup file whose checksums have all been verified. */
 export interface VerifiedBackup {
   readonly header: BackupHeader;
-  /** Its content, read anew at each call. */
+  /** Streams the snapshot content, reading the file again on each call. */
   content(): AsyncGenerator<Uint8Array>;
 }
 
 /**
- * Reads a backup from its first byte to its last before anything is made of it.
+ * Verifies a whole backup file, then passes it to `use`.
  *
- * @throws RecoveryRefused: `unreadable`, `not-a-backup`, `other-version`, `damaged` with what is wrong.
+ * @throws RecoveryRefused: `unreadable`, `not-a-backup`, `other-version`, or `damaged` with the details.
  */
 export async function withBackup<T>(
   disk: Disk,
@@ -63,7 +63,7 @@ async function readHead(
   if (found.kind === 'not-a-backup') {
     throw new RecoveryRefused(
       'not-a-backup',
-      `${path} is no backup of Kontiki's: it begins with other bytes`,
+      `${path} is not a Kontiki backup: it does not start with the backup signature`,
     );
   }
   const text = await readBuffer(file, path, BACKUP_PREFIX_BYTES, found.headerBytes);
@@ -71,7 +71,7 @@ async function readHead(
   if (head.kind === 'other-version') {
     throw new RecoveryRefused(
       'other-version',
-      `${path} is a backup of format ${head.version}, which this version does not read. Use the version that made it.`,
+      `${path} has backup format ${head.version}, which this version cannot read. Use the version that created it.`,
     );
   }
   if (head.kind === 'damaged') throw damaged(path, head.why);
@@ -91,18 +91,15 @@ async function verify(
   const end = contentAt + header.size;
   const size = await file.size();
   if (size < end + BACKUP_TRAILER_BYTES) {
-    throw damaged(
-      path,
-      `it has ${size} bytes of ${end + BACKUP_TRAILER_BYTES}: it was not written to its end`,
-    );
+    throw damaged(path, `it is truncated, with ${size} of ${end + BACKUP_TRAILER_BYTES} bytes`);
   }
   if (size > end + BACKUP_TRAILER_BYTES) {
-    throw damaged(path, `it goes on after its end at byte ${end + BACKUP_TRAILER_BYTES}`);
+    throw damaged(path, `it has extra data after its end at byte ${end + BACKUP_TRAILER_BYTES}`);
   }
   const whole = backupDigest();
   for await (const bytes of bytesOf(file, { from: 0, to: end, signal })) whole.update(bytes);
   const trailer = await readBuffer(file, path, end, BACKUP_TRAILER_BYTES);
-  if (!encodeBackupTrailer(whole).equals(trailer)) throw damaged(path, 'its checksum is wrong');
+  if (!encodeBackupTrailer(whole).equals(trailer)) throw damaged(path, 'its checksum does not match');
 }
 
 async function* bytesOf(
@@ -113,7 +110,7 @@ async function* bytesOf(
   for (let offset = from; offset < to; ) {
     signal?.throwIfAborted();
     const bytes = await file.read(offset, Math.min(READ_BYTES, to - offset));
-    // It was as long when its size was asked for; whoever reads compares a digest.
+    // The file has shrunk since its size was checked. The caller's digest check will catch that.
     if (bytes.length === 0) return;
     offset += bytes.length;
     yield bytes;

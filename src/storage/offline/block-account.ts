@@ -2,11 +2,11 @@ import { type BlockHeader, type CodecName, headerLength } from '../disk/block-he
 import type { Finding } from './finding.ts';
 import type { JudgedGroup, StoppedDirectory } from './stopped-directory.ts';
 
-/** The whole blocks of one group, those that are no part of the log any more included. */
+/** Statistics on one group's intact blocks, including those that are no longer part of the log. */
 export interface BlockAccount {
   readonly count: number;
   readonly entries: number;
-  /** On disk, headers included. */
+  /** The total size on disk, including headers. */
   readonly bytes: number;
   readonly codecs: readonly CodecAccount[];
 }
@@ -14,7 +14,7 @@ export interface BlockAccount {
 export interface CodecAccount {
   readonly codec: CodecName;
   readonly blocks: number;
-  /** Of the bodies as stored, and as they are without compression. */
+  /** The total size of the block bodies as stored. `rawBytes` is their size without compression. */
   readonly storedBytes: number;
   readonly rawBytes: number;
 }
@@ -40,21 +40,21 @@ export function accountOfBlocks({ group, shard }: JudgedGroup): BlockAccount {
   };
 }
 
-/** Blocks of a group that are named and are not what was written. */
+/** Returns a finding for each of a group's blocks that is identifiable but torn or corrupt. */
 export function brokenBlocks({ group, shard, floor }: JudgedGroup): Finding[] {
   return shard.found.of(group).flatMap((block): Finding[] => {
     if (block.intact) return [];
     const { number, torn } = block;
     const at = { shard: shard.number, group, blocks: { from: number, to: number } };
     const isDead = number < (floor?.lowestNumber ?? 0);
-    const changed = `block ${number} was changed after it was written`;
+    const changed = `block ${number} was corrupted after it was written`;
     return torn
-      ? [{ kind: 'note', ...at, what: `block ${number} is what an interrupted write left` }]
-      : [{ kind: 'damage', ...at, what: isDead ? `${changed}; it is no part of the log any more` : changed }];
+      ? [{ kind: 'note', ...at, what: `block ${number} was left incomplete by an interrupted write` }]
+      : [{ kind: 'damage', ...at, what: isDead ? `${changed}; it is no longer part of the log` : changed }];
   });
 }
 
-/** Decodes every whole block, as reading its entries would. */
+/** Decodes every intact block of a group, and returns a finding for each one that fails. */
 export async function undecodableBlocks(stopped: StoppedDirectory, judged: JudgedGroup): Promise<Finding[]> {
   const { group, shard } = judged;
   const findings: Finding[] = [];

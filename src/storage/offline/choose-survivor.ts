@@ -2,41 +2,43 @@ import type { Index } from '../../raft/log/entry.ts';
 import type { LogPosition } from '../contract.ts';
 import { agreementOf, compareLogs, type HeldLog, lastOf, termHeldAt } from './held-log.ts';
 
-/** Which log a cluster is recovered from, and what of the others it lacks. */
+/** The log chosen for recovering a cluster, and the entries of other logs that it lacks. */
 export interface Choice {
-  /** Position in the list. */
+  /** The position of the chosen log in the input list. */
   readonly chosen: number;
-  /** Entries that others hold in the place of the chosen one's, or beyond it. */
+  /** The entries of other logs that conflict with the chosen log or extend beyond it. */
   readonly leftOut: readonly LeftOut[];
 }
 
 export interface LeftOut {
-  /** Position in the list. */
+  /** The position, in the input list, of the log that holds these entries. */
   readonly by: number;
   readonly from: Index;
   readonly to: LogPosition;
 }
 
 /**
- * Chooses among the logs of survivors, at least one.
+ * Chooses the log from which to recover a cluster. `logs` must not be empty.
  *
- * What a snapshot covers is committed, the only thing that the disk of a single replica proves. So the log has to
- * hold the end of the latest snapshot of all of them. Among those that do, it is the most up to date, as a voter
- * compares them (paper 5.4.1): by the last entry's term, then by its index. What that gives:
+ * The only thing that a single replica's disk proves is that its snapshot is committed. The chosen log must
+ * therefore contain the last entry of the latest snapshot among all survivors. Among such logs the most
+ * up-to-date one wins, compared as in an election (paper 5.4.1): by last term, then by last index. This
+ * guarantees the following:
  *
- * - *If the survivors are a quorum*, it holds every committed entry: it would win an election among them, and whoever
- *   can win one does (Leader Completeness).
- * - *If another survivor's log is a prefix of it*, it holds all that the other holds. Of two logs with one last term the
- *   shorter is: both have their entries of that term from its only leader, and so agree (Log Matching).
- * - *If they part*, nobody can know. Terms in parentheses, C, D and E are lost, and index 2 is in question:
+ * - *If the survivors are a quorum*, the log holds every committed entry, because it would win an election
+ *   among them (Leader Completeness).
+ * - *If another survivor's log is a prefix of it*, nothing of that log is lost. Of two logs with the same
+ *   last term, the shorter is a prefix: both got that term's entries from its only leader (Log Matching).
+ * - *If the logs diverge*, the committed one cannot be determined. Here terms are in parentheses, C, D and E
+ *   are lost, and index 2 is in question:
  *
- *       A  1(1) 2(2)          A led term 2, elected by D and E, and was cut off
- *       B  1(1) 2(1)          got entry 2 of term 1 from C before that
- *       C  1(1) 2(1) 3(3)     led term 3, elected by D and E, and gave them both entries: committed
+ *      A  1(1) 2(2)          A led term 2, elected by D and E, and was partitioned away
+ *      B  1(1) 2(1)          received entry 2 of term 1 from C before that
+ *      C  1(1) 2(1) 3(3)     led term 3, elected by D and E, and replicated both entries to them: committed
  *
- *   A is the more up to date, and its entry 2 never was committed. Had C never come back, A might have given D and E its
- *   own entry instead, and the disks of A and B would be the same. So what the others hold in its place is told,
- *   for the operator to decide: who wants B's gives B alone.
+ * In this example A is more up to date, but its entry 2 was never committed. Had C never come back, A might
+ * have replicated its own entry to D and E, and the disks of A and B would look the same. So the conflicting
+ * entries are reported for the operator to decide. To recover from B's log, pass only B.
  */
 export function chooseSurvivor(logs: readonly HeldLog[]): Choice {
   const snapshot = logs.reduce((latest, log) => (log.snapshot.index > latest.index ? log.snapshot : latest), {

@@ -3,7 +3,11 @@ import { persistently } from '../disk/backends/unreadable.ts';
 
 const COPY_BYTES = 1024 * 1024;
 
-/** What is in a folder, as names; null when there is nothing of that name. @throws ENOTDIR when it is a file. */
+/**
+ * Lists the names in a folder, or returns null if it does not exist.
+ *
+ * @throws ENOTDIR if the path is a file.
+ */
 export async function namesIn(disk: Disk, folder: string): Promise<string[] | null> {
   try {
     return await disk.list(folder);
@@ -13,7 +17,7 @@ export async function namesIn(disk: Disk, folder: string): Promise<string[] | nu
   }
 }
 
-/** What is to be copied cannot be read, so often as it is tried. */
+/** Thrown when a file to be copied cannot be read, even after retries. */
 export class UnreadableFile extends Error {
   readonly code = codeOf(this.cause);
 
@@ -23,11 +27,12 @@ export class UnreadableFile extends Error {
 }
 
 /**
- * Copies a folder with all that was in it before: the copy may lie within, by whatever name. What is read is opened for
- * reading only. Nothing is synced: a copy is to be worked with, not to be relied upon.
+ * Copies a folder recursively. The tree is listed before anything is written, so the target may lie inside
+ * the source. Source files are opened read-only. Nothing is synced, because the result is only a working
+ * copy.
  *
- * @param without - names in the topmost folder that are left out.
- * @throws UnreadableFile; what the disk says that the copy is on.
+ * @param options - `exclude` matches the top-level names to skip.
+ * @throws UnreadableFile if a source file cannot be read, and any error of the target disk.
  */
 export async function copyFolder(
   disk: Disk,
@@ -42,7 +47,7 @@ export async function copyFolder(
 }
 
 interface Tree {
-  /** Each begins with a slash, and comes after the one that it is in. */
+  /** Relative folder paths with a leading slash, each listed after its parent. */
   readonly folders: string[];
   readonly files: string[];
 }
@@ -63,7 +68,7 @@ async function treeOf(disk: Disk, folder: string, without?: RegExp): Promise<Tre
   return tree;
 }
 
-/** Removes a folder with all that is in it; a no-op when there is none. */
+/** Removes a folder recursively. Does nothing if it does not exist. */
 export async function removeFolder(disk: Disk, folder: string): Promise<void> {
   for (const name of (await namesIn(disk, folder)) ?? []) await removeAll(disk, `${folder}/${name}`);
   try {
@@ -73,7 +78,7 @@ export async function removeFolder(disk: Disk, folder: string): Promise<void> {
   }
 }
 
-/** A file, or a folder with all that is in it. */
+/** Removes a file, or a folder recursively. */
 export async function removeAll(disk: Disk, path: string): Promise<void> {
   if (await isFolder(disk, path)) await removeFolder(disk, path);
   else await disk.remove(path);

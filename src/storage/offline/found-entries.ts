@@ -7,22 +7,22 @@ import type { StoredBlock } from '../disk/stored-block.ts';
 import { InspectionRefused } from '../errors.ts';
 import type { JudgedGroup, StoppedDirectory } from './stopped-directory.ts';
 
-/** Inclusive. */
+/** A range of log indexes, inclusive at both ends. */
 export interface EntryRange {
   readonly from: Index;
   readonly to: Index;
 }
 
-/** An entry that is there, or what stands in the place of those that are not. */
+/** Either an entry found on disk, or a range of missing entries with the reason. */
 export type FoundEntry =
   | { readonly kind: 'entry'; readonly entry: Entry; readonly block: number }
   | { readonly kind: 'missing'; readonly range: EntryRange; readonly why: string };
 
 /**
- * The entries of a range, in order. Of a damaged log those of its whole blocks: they were written, but what is missing
- * between them may have cut some of them off.
+ * Yields a group's entries in a range, in order. For a damaged log it yields the entries of the intact
+ * blocks. Those were once written, but the missing blocks may have truncated some of them.
  *
- * @throws InspectionRefused (`not-a-storage`) when there is no such group.
+ * @throws InspectionRefused (`not-a-storage`) if the group does not exist.
  */
 export async function* entriesIn(
   stopped: StoppedDirectory,
@@ -31,21 +31,21 @@ export async function* entriesIn(
 ): AsyncGenerator<FoundEntry> {
   if (!stopped.groups.includes(group)) {
     const groups = stopped.groups.join(', ');
-    const found = groups === '' ? 'it holds no group yet' : `it holds ${groups}. Name one with --group`;
+    const found = groups === '' ? 'it holds no group yet' : `it holds ${groups}. Choose one with --group`;
     throw new InspectionRefused('not-a-storage', `${stopped.directory} holds no group ${group}; ${found}`);
   }
   const judged = await stopped.judge(group);
   const floorIndex = judged.floor?.index ?? 0;
   if (from <= floorIndex) {
     const range = { from, to: Math.min(to, floorIndex) };
-    yield { kind: 'missing', range, why: `a snapshot took their place: the log begins at ${floorIndex + 1}` };
+    yield { kind: 'missing', range, why: `compacted into a snapshot: the log begins at ${floorIndex + 1}` };
   }
   let next = Math.max(from, floorIndex + 1);
   for (const { block, firstIndex, lastIndex } of blocksOf(judged).held()) {
     const [first, last] = [Math.max(firstIndex, next), Math.min(lastIndex, to)];
     if (first > last) continue;
     if (first > next)
-      yield { kind: 'missing', range: { from: next, to: first - 1 }, why: 'no whole block has them' };
+      yield { kind: 'missing', range: { from: next, to: first - 1 }, why: 'no intact block contains them' };
     stopped.step({ doing: `reading entries of group ${group}`, done: first - from, all: to - from + 1 });
     const { number } = block.header;
     try {
@@ -60,12 +60,15 @@ export async function* entriesIn(
   }
   if (next <= to) {
     const isEnd = judged.verdict.kind === 'clean';
-    const why = isEnd ? `the log ends at ${judged.verdict.end.index}` : 'no whole block has them';
+    const why = isEnd ? `the log ends at ${judged.verdict.end.index}` : 'no intact block contains them';
     yield { kind: 'missing', range: { from: next, to }, why };
   }
 }
 
-/** Of a clean log what it is made of; else whatever is whole and not void. */
+/**
+ * Returns the blocks to read entries from: the live blocks of a clean log, or all intact blocks of a damaged
+ * log that are not void or obsolete.
+ */
 function blocksOf({ group, shard, verdict, floor }: JudgedGroup): LiveBlocks<StoredBlock> {
   if (verdict.kind === 'clean') return replay(shard.found.liveOf(group, verdict.live), floor).blocks;
   const whole = shard.found.wholeOf(group);
@@ -74,7 +77,7 @@ function blocksOf({ group, shard, verdict, floor }: JudgedGroup): LiveBlocks<Sto
   for (const block of whole) {
     const { number, repairs } = block.header;
     if (number < (floor?.lowestNumber ?? 1) || isVoid(number)) continue;
-    // No block counts as lost here: that would put what was held before it in doubt.
+    // Missing blocks are deliberately not recorded, because that would hide the earlier entries as uncertain.
     if (repairs) blocks.fill(block);
     else blocks.add(block);
   }

@@ -1,17 +1,17 @@
 import type { Index, Term, TermRun } from '../../raft/log/entry.ts';
 import type { LogPosition } from '../contract.ts';
 
-/** What a replica holds, as far as it can be compared with another's: no entry is read for it. */
+/** A summary of a replica's log that suffices to compare it with another, without reading any entry. */
 export interface HeldLog {
-  /** All zero without a snapshot. Everything up to it is committed, and in the snapshot. */
+  /** The position of the latest snapshot, all zero if there is none. All entries up to it are committed. */
   readonly snapshot: LogPosition;
-  /** The log begins after it; not above the snapshot. */
+  /** The compaction point, after which the log starts. It is never beyond the snapshot. */
   readonly floor: LogPosition;
   readonly runs: readonly TermRun[];
   readonly lastIndex: Index;
 }
 
-/** null below the floor and beyond the end. */
+/** Returns the term at an index, or null if the index is below the compaction point or beyond the end. */
 export function termHeldAt(log: HeldLog, index: Index): Term | null {
   if (index < log.floor.index || index > log.lastIndex) return null;
   return runAt(log, index).term;
@@ -21,16 +21,19 @@ export function lastOf(log: HeldLog): LogPosition {
   return { index: log.lastIndex, term: runAt(log, log.lastIndex).term };
 }
 
-/** Which of two logs is the more up to date, as a voter compares them (paper 5.4.1): by last term, then by length. */
+/**
+ * Compares logs as in an election (paper 5.4.1): by last term, then by length. The result is positive if `a`
+ * is more up to date.
+ */
 export function compareLogs(a: HeldLog, b: HeldLog): number {
   const [lastA, lastB] = [lastOf(a), lastOf(b)];
   return lastA.term - lastB.term || lastA.index - lastB.index;
 }
 
 /**
- * Up to where `log` is known to hold what `other` holds. By Log Matching two logs that have an entry of the same index
- * and term agree up to it; and up to its snapshot a log holds whatever was committed, so what another one has
- * there and it has not was never committed.
+ * Returns the highest index up to which `log` is known to contain the entries of `other`. By Log Matching,
+ * two logs with an entry of the same index and term agree up to it. The result is at least the index of
+ * `log`'s snapshot, because any different entry that `other` has up to there was never committed.
  */
 export function agreementOf(log: HeldLog, other: HeldLog): Index {
   let index = Math.min(log.lastIndex, other.lastIndex);

@@ -5,7 +5,10 @@ import { entriesIn } from './found-entries.ts';
 import { accountOfSnapshots } from './snapshot-account.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';
 
-/** What the host of a stopped directory noted of its logs, as far as that can be read; nothing where it had none. */
+/**
+ * Reads the group registry that a `RaftHost` kept in a stopped directory, as far as it is readable. The
+ * result is empty if there is no registry.
+ */
 export async function recordsIn(stopped: StoppedDirectory): Promise<LogRecords> {
   const records = new LogRecords();
   if (!stopped.groups.includes(REGISTRY)) return records;
@@ -25,7 +28,10 @@ export async function recordsIn(stopped: StoppedDirectory): Promise<LogRecords> 
   return records;
 }
 
-/** Groups by their names, each with the log that it uses. Logs that nobody noted anything of are named as their groups. */
+/**
+ * Maps each group name to the name of its live log, sorted by group. A log without a registry record belongs
+ * to the group of the same name.
+ */
 export function liveGroups(logs: readonly GroupId[], records: LogRecords): Map<GroupId, GroupId> {
   const live = logs.flatMap((log): [GroupId, GroupId][] => {
     const record = records.of(log);

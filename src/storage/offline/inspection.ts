@@ -20,32 +20,32 @@ import {
   withStoppedDirectory,
 } from './stopped-directory.ts';
 
-/** What is in the directory of a stopped replica. Plain data. */
+/** The result of inspecting a stopped replica's directory, as plain data. */
 export interface Inspection {
   readonly directory: string;
-  /** null when it cannot be read: nothing else can then. */
+  /** The storage's identity, or null if it is unreadable, in which case nothing else can be read either. */
   readonly identity: IdentityRecord | null;
   readonly groups: readonly GroupInspection[];
   readonly findings: readonly Finding[];
 }
 
 export interface GroupInspection {
-  /** The name of its log. Where a `RaftHost` had the directory, `record` tells whose that is. */
+  /** The name of the log. In the directory of a `RaftHost`, `record` gives the group that it belongs to. */
   readonly group: GroupId;
-  /** null where none was noted. */
+  /** The log's record in the host's group registry, or null if it has none. */
   readonly record: LogRecord | null;
   readonly shard: number;
-  /** What opening it would find. */
+  /** The verdict that opening the log would reach. */
   readonly verdict: Verdict['kind'];
-  /** null when it is lost. */
+  /** The term and vote, or null if they are lost. */
   readonly hardState: HardState | null;
-  /** null without one, and when it is damaged: `findings` tells which. */
+  /** The compaction point, or null if it is absent or damaged. `findings` reports the damaged case. */
   readonly floor: FloorRecord | null;
-  /** null when the log is not whole. */
+  /** The index range and terms of the log, or null if the log is damaged. */
   readonly log: {
-    /** The first entry after the floor. */
+    /** The index of the first entry after the compaction point. */
     readonly from: Index;
-    /** `from - 1` for an empty one. */
+    /** The index of the last entry, or `from - 1` if the log is empty. */
     readonly to: Index;
     readonly runs: readonly TermRun[];
   } | null;
@@ -54,9 +54,9 @@ export interface GroupInspection {
 }
 
 /**
- * Inspects a directory; `decode` also takes every block apart, as reading its entries would.
+ * Inspects a stopped replica's directory. With `decode`, it also decodes the entries of every block.
  *
- * @throws InspectionRefused; the signal's reason; errors of the disk.
+ * @throws InspectionRefused, the signal's abort reason, or a disk error.
  */
 export function inspectDirectory(
   directory: string,
@@ -71,8 +71,8 @@ export function inspectDirectory(
       const { putAside } = found.identity;
       const what =
         putAside?.isMoved === false
-          ? `what the storage was is being put aside in ${putAside.folder}; opening it goes on with that`
-          : 'the storage is to be emptied, and nothing in it counts; opening it does that';
+          ? `the old data is being quarantined in ${putAside.folder}; opening the storage will finish that`
+          : 'the storage is being wiped and its content is obsolete; opening it will finish the wipe';
       return { directory, identity: found.identity, groups: [], findings: [{ kind: 'note', what }] };
     }
     const findings = [...(await findingsInSlots(found)), ...findingsInShards(found)];
@@ -98,9 +98,12 @@ export function inspectDirectory(
   });
 }
 
-/** Whatever is wrong with a log that nobody uses any more is why it is not used, or does not matter. */
+/**
+ * Downgrades a finding to a note. Damage in a log that is no longer used is either the reason it was retired,
+ * or irrelevant.
+ */
 function asNote(finding: Finding): Finding {
-  return { ...finding, kind: 'note', what: `${finding.what}; this log is not used any more` };
+  return { ...finding, kind: 'note', what: `${finding.what}; this log is no longer used` };
 }
 
 function damagedAhead(
@@ -137,14 +140,14 @@ function findingsInShards({ shards }: StoppedDirectory): Finding[] {
     const at = { shard: number, file: `shard-${number}` };
     if (broken !== null) return [{ kind: 'damage', ...at, what: broken }];
     if (found.stray.all === 'none') return [];
-    const bytes = `bytes in shard-${number} belong to no block that can be named`;
+    const bytes = `bytes in shard-${number} belong to no identifiable block`;
     return found.stray.all === 'torn'
-      ? [{ kind: 'note', ...at, what: `${bytes}: what an interrupted write left` }]
-      : [{ kind: 'damage', ...at, what: `${bytes}: they were changed after they were written` }];
+      ? [{ kind: 'note', ...at, what: `${bytes}: they were left by an interrupted write` }]
+      : [{ kind: 'damage', ...at, what: `${bytes}: they were corrupted after they were written` }];
   });
 }
 
-/** What opening would tell, with where it is. */
+/** Returns the damage that opening the log would report, with its location. */
 function findingsInOpening({ group, shard }: JudgedGroup, opening: Judgement): Finding[] {
   const { verdict, covered, lostFloor } = opening;
   const at = { kind: 'damage', shard: shard.number, group } as const;

@@ -9,24 +9,24 @@ import { noScrub } from '../disk/scrub.ts';
 import type { StorageDoors } from '../disk/storage-doors.ts';
 import type { NewMember } from './new-members.ts';
 
-/** What the members of a new cluster all begin with. */
+/** The term, snapshot and entries with which every member of a new cluster starts. */
 export interface Beginning {
   readonly group: GroupId;
-  /** Of the hard state, without a vote: above the term of every entry. */
+  /** The term of the initial hard state, which has no vote. It is higher than the term of every entry. */
   readonly term: Term;
-  /** Where the log begins; null: with entry 1. */
+  /** The snapshot after which the log starts, or null if the log starts at index 1. */
   readonly snapshot: BeginningSnapshot | null;
-  /** Those after the snapshot, in order, in pieces; read once for each member. */
+  /** Yields the entries after the snapshot in order, in batches. It is called once for each member. */
   entries(founding: Founding): AsyncIterable<readonly Entry[]>;
 }
 
 export interface BeginningSnapshot {
   readonly meta: Omit<SnapshotMeta, 'configuration'>;
-  /** Its content; read once for each member. */
+  /** Yields the snapshot's content. It is called once for each member. */
   chunks(): AsyncIterable<Uint8Array>;
 }
 
-/** Who the new cluster is. */
+/** The id and initial configuration of a new cluster. */
 export interface Founding {
   readonly clusterId: ClusterId;
   readonly configuration: Configuration;
@@ -35,22 +35,23 @@ export interface Founding {
 export interface NewCluster extends Founding {
   readonly group: GroupId;
   readonly members: readonly (NewMember & { readonly incarnation: Incarnation })[];
-  /** The last entry that all members hold. */
+  /** The position of the last entry, which all members hold. */
   readonly last: { readonly index: Index; readonly term: Term };
 }
 
 /**
- * Writes a fresh directory `<folder>/<id>` for each member: a new cluster id, new incarnations, a configuration
- * of exactly these members, and everywhere the same log, durable.
+ * Writes a new directory `<folder>/<id>` for each member. The directories get a new cluster id, new
+ * incarnations, a configuration of exactly these members, and the same durable log.
  *
- * **Why that is a cluster as any other.** Raft is safe from every state in which its invariants hold, and they
- * hold here: all logs are equal (Log Matching); no entry is of a term above the members' own, in which nobody voted
- * and nobody leads (Election Safety in all terms to come); and every member, hence every leader to come, holds
- * every entry (Leader Completeness), so each of them may count as committed from now on. Nothing that was ever
- * said under the old cluster id counts in the new one: it stands in every handshake and every envelope, and
- * the pairs (id, incarnation) are others.
+ * **Why this is safe.** Raft is safe from any state in which its invariants hold, and they hold here. All
+ * logs are equal (Log Matching). No entry has a term above the members' current term, in which there are no
+ * votes and no leader (Election Safety for all future terms). Every member, and so every future leader, holds
+ * every entry (Leader Completeness), so all entries may count as committed. No message of the old cluster is
+ * accepted by the new one, because every handshake and envelope carries the cluster id, and the member
+ * identities (id, incarnation) differ.
  *
- * @throws StorageRefused, StorageFailed, and what the beginning throws; directories may be left then.
+ * @throws StorageRefused, StorageFailed, or any error from reading the initial state. Partial directories may
+ *   be left behind.
  */
 export async function writeNewCluster(
   beginning: Beginning,
@@ -88,12 +89,15 @@ export async function writeNewCluster(
     for (const instance of opened) last = await writeMember(instance, beginning, founding);
     return { ...founding, group: beginning.group, members, last };
   } finally {
-    // What was written is durable already.
+    // Everything written is already durable, so errors on close are ignored.
     await Promise.allSettled(opened.map((instance) => instance.close()));
   }
 }
 
-/** Its id is that of the entry in whose place it stands: entry 1, or the last one of the snapshot. */
+/**
+ * Builds the new cluster's configuration. Its id is derived from the entry that it replaces: entry 1, or the
+ * snapshot's last entry.
+ */
 function configurationOf(voters: NewCluster['members'], snapshot: BeginningSnapshot | null): Configuration {
   const at = snapshot === null ? { index: 1, term: 1 } : snapshot.meta;
   return { id: configurationIdOf(at), voters, outgoing: [], learners: [], retired: [] };
@@ -108,7 +112,10 @@ async function writeMember(
   return writeBeginning(instance, beginning, founding);
 }
 
-/** Into the log of that name, which is empty. Durable when it resolves. */
+/**
+ * Writes the initial state into the group's log, which must be empty. It is durable when the promise
+ * resolves.
+ */
 export async function writeBeginning(
   instance: StorageInstance,
   { group, term, snapshot, entries }: Beginning,

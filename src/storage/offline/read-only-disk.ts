@@ -2,8 +2,8 @@ import type { Disk, DiskFile } from '../../doors/disk.ts';
 import { codeOf } from './folder-tree.ts';
 
 /**
- * A disk through which nothing can be changed. A file that would be made reads as empty, so that what opens
- * a storage's files can be used to read them.
+ * Wraps a disk so that nothing can be modified through it. A file that would be created reads as empty, which
+ * lets the normal code for opening a storage's files be reused for reading them.
  */
 export function readOnlyDisk(disk: Disk): Disk {
   return {
@@ -33,7 +33,6 @@ function readOnlyFile(path: string, file: Pick<DiskFile, 'size' | 'read' | 'clos
     append: () => refuse(path),
     write: () => refuse(path),
     truncate: () => refuse(path),
-    // There is nothing to sync.
     sync: async () => {},
     close: () => file.close(),
   };
@@ -46,5 +45,5 @@ const noFile = {
 };
 
 async function refuse(path: string): Promise<never> {
-  throw new Error(`${path} is only read here`);
+  throw new Error(`${path} cannot be modified: the disk is read-only`);
 }

@@ -14,45 +14,55 @@ import { identityIn, inspect, type Survivor, withCopy } from './survivor.ts';
 
 export interface RecoverOptions {
   /**
-   * The directories that are left of a cluster whose quorum is lost, those of stopped replicas. They stay as they
-   * are, but for the folder `lock` in each, by which it is made sure that no replica runs on it.
+   * The directories of the stopped replicas that survived the loss of the quorum. They are not modified,
+   * except for the `lock` folder in each, which ensures that no replica is running on it.
    */
   readonly survivors: readonly string[];
-  /** Where the directories of the members are made, one each, by their ids. Not there yet, or empty; the folder above it is. */
+  /**
+   * The folder in which one directory per member is created, named by member id. It must be empty or not
+   * exist yet, and its parent must exist.
+   */
   readonly out: string;
-  /** The members of the new cluster: these, and no others. */
+  /** The complete list of the new cluster's members. */
   readonly members: readonly NewMember[];
-  /** Which group, where the survivors hold several. It alone is in the new cluster. */
+  /** The group to recover, if the survivors hold several. The new cluster contains only this group. */
   readonly group?: string | undefined;
-  /** The phrase of the account. Without it, or with another, the account is all that is given. */
+  /**
+   * The confirmation phrase from the recovery report (`account.phrase`). If it is missing or different, only
+   * the report is returned.
+   */
   readonly confirm?: string | undefined;
-  /** Ends it early; nothing is left then. */
+  /** Aborts the recovery, leaving nothing behind. */
   readonly signal?: AbortSignal | undefined;
-  /** The machine's own by default; a simulation brings its own. */
+  /**
+   * The platform interfaces (clock, disk and so on). Defaults to the real ones; a simulation supplies its
+   * own.
+   */
   readonly doors?: StorageDoors | undefined;
 }
 
 export interface Recovery {
   readonly account: RecoveryAccount;
-  /** null when it was not confirmed: nothing was changed. */
+  /** The new cluster, or null if the recovery was not confirmed and nothing was changed. */
   readonly cluster: NewCluster | null;
 }
 
 /**
- * Makes a new cluster of what is left of one that lost its quorum for good. **This may lose acknowledged entries**,
- * those that only the lost members held, and may commit entries whose outcome was told as unknown. So it first gives
- * an account, and goes on only with the phrase of that very account.
+ * Creates a new cluster from the survivors of one that has permanently lost its quorum. **This may lose
+ * acknowledged entries** that only the lost members held, and may commit entries whose outcome was reported
+ * as unknown. It therefore first returns a report, and proceeds only when called with that report's
+ * confirmation phrase.
  *
- * One survivor's snapshot and log, chosen as `chooseSurvivor` says, go to fresh directories `<out>/<id>` of all members,
- * under a new cluster id and new incarnations, in a term above all that were seen. Members of the old cluster that
- * were not lost but cut off are refused when they come back, by every handshake and every envelope.
+ * The snapshot and log of one survivor (see `chooseSurvivor`) are copied to a new directory `<out>/<id>` for
+ * each member, with a new cluster id, new incarnations, and a term above all terms seen. If members of the
+ * old cluster were only partitioned and come back, their handshakes and envelopes are refused.
  *
- * All directories appear together, once everything in them is durable, or none does. While it works it takes as much
- * room as one survivor does, and that of the result.
+ * All directories appear together once their content is durable, or none does. The recovery needs disk space
+ * for a copy of one survivor, plus the result.
  *
  * @throws RecoveryRefused: `wrong-options`, `target-exists`, `unreadable`, `in-use`, `other-cluster`,
- *   `several-groups`, `nothing-to-recover`, `damaged` when no survivor is sound.
- * @throws the signal's reason; StorageRefused, StorageFailed and errors of the disk. Nothing is left then.
+ *   `several-groups`, `nothing-to-recover`, or `damaged` if no survivor is usable.
+ * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function recoverCluster(options: RecoverOptions): Promise<Recovery> {
   const { survivors: directories, out, members, group, confirm, signal } = options;
@@ -62,7 +72,7 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
     throw new RecoveryRefused('wrong-options', 'survivors: expected at least one directory');
   }
   for (const directory of directories) refuseWithin(out, directory);
-  // Before anything is touched: a lock makes a folder.
+  // Check the directories before locking them, because taking a lock creates a folder.
   for (const directory of directories) await identityIn(doors, directory);
   return withLocks(doors, directories, async () => {
     const found = await Promise.all(directories.map((directory) => identityIn(doors, directory)));
@@ -93,17 +103,20 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
   });
 }
 
-/** A survivor is only read; and what is made within one would be copied into itself, for ever. */
+/**
+ * Refuses an output folder inside a survivor. Survivors must not be modified, and the output would be copied
+ * into itself endlessly.
+ */
 function refuseWithin(out: string, directory: string): void {
   const inner = `${resolve(out)}/`;
   if (!inner.startsWith(`${resolve(directory)}/`)) return;
   throw new RecoveryRefused(
     'wrong-options',
-    `out: ${out} is within ${directory}, which is to stay as it is. Name a folder beside it.`,
+    `out: ${out} is inside ${directory}, which must not be modified. Choose a folder outside it.`,
   );
 }
 
-/** No replica runs on any of them meanwhile, nor is started. */
+/** Runs `body` with all directories locked, so that no replica can run or start on them. */
 export async function withLocks<T>(
   doors: StorageDoors,
   directories: readonly string[],
@@ -125,38 +138,42 @@ async function lock(doors: StorageDoors, directory: string): Promise<DirectoryLo
     if (codeOf(cause) === 'ELOCKED') {
       throw new RecoveryRefused(
         'in-use',
-        `${directory} is in use: a replica runs on it, or it is given twice. Stop that replica first.`,
+        `${directory} is in use: a replica is running on it, or it is listed twice. Stop that replica first.`,
         { cause },
       );
     }
     throw new RecoveryRefused(
       'unreadable',
-      `${directory} cannot be locked, so it is not sure that no replica runs on it: ${(cause as Error).message}. ` +
-        'Its folder lock must be writable.',
+      `${directory} cannot be locked to make sure that no replica is running on it: ${(cause as Error).message}. ` +
+        'Its `lock` folder must be writable.',
       { cause },
     );
   }
 }
 
-/** @throws RecoveryRefused (`other-cluster`, `nothing-to-recover`, `wrong-options`). */
+/**
+ * Returns the id of the one cluster to which all survivors belong.
+ *
+ * @throws RecoveryRefused (`other-cluster`, `nothing-to-recover`, `wrong-options`, `damaged`).
+ */
 function onlyCluster(survivors: readonly Survivor[]): ClusterId {
   let first: { readonly directory: string; readonly clusterId: ClusterId } | null = null;
   const known = new Map<string, string>();
   for (const { directory, identity } of survivors) {
-    // It is told as damaged.
+    // A survivor without a readable identity is reported as damaged.
     if (identity === null) continue;
     const { id, incarnation, clusterId } = identity;
     if (clusterId === null) {
       throw new RecoveryRefused(
         'nothing-to-recover',
-        `${directory} belongs to no cluster yet. Leave it out.`,
+        `${directory} does not belong to a cluster yet. Leave it out.`,
       );
     }
     const twin = known.get(`${id}/${incarnation}`);
     if (twin !== undefined) {
       throw new RecoveryRefused(
         'wrong-options',
-        `${twin} and ${directory} are one replica, ${id} (${incarnation}): one is a copy. Give the newer one.`,
+        `${twin} and ${directory} are copies of the same replica, ${id} (${incarnation}). Pass only the newer one.`,
       );
     }
     known.set(`${id}/${incarnation}`, directory);
@@ -173,6 +190,6 @@ function onlyCluster(survivors: readonly Survivor[]): ClusterId {
 }
 
 function identityOf(found: FoundIdentity | undefined): IdentityRecord {
-  if (found?.kind !== 'found') throw new Error('a survivor without identity was chosen');
+  if (found?.kind !== 'found') throw new Error('a survivor without an identity was chosen');
   return found.identity;
 }

@@ -5,14 +5,15 @@ import type { OpenedCopy } from './survivor.ts';
 const READ_BYTES = 1024 * 1024;
 
 /**
- * The beginning that a survivor's snapshot and log give a new cluster: the snapshot as it is, and every entry after
- * it at its own index and term, so that the state machine is given the same commands with the same `meta`.
+ * Derives a new cluster's initial state from a survivor. The snapshot is unchanged and every later entry
+ * keeps its index and term, so the state machine receives the same commands with the same `meta`.
  *
- * Only configurations are others. Where the log begins stands the new one: in the place of the snapshot's, or as
- * entry 1. Each later one of the old cluster becomes a no-op of the same index and term. Left there it would come
- * back into force, with members that are lost; and no member would take it from another, since it names another
- * cluster. As a no-op it changes nothing else: neither reaches the state machine. What the old one decided is void:
- * the new configuration is in force from the first entry on, in all logs, and a change of it comes after them all.
+ * Only configurations change. The new configuration goes at the start of the log, replacing the snapshot's or
+ * entry 1. Each later configuration entry becomes a no-op with the same index and term. If it were kept, it
+ * would come back into force with the lost members, and no member would accept it from another, because it
+ * names the old cluster. Neither kind of entry reaches the state machine, so nothing else changes. The old
+ * membership changes are void: the new configuration is in force from the first entry in all logs, and any
+ * change to it comes after all recovered entries.
  */
 export function beginningOf(
   { held, log, snapshots }: OpenedCopy,

@@ -8,33 +8,45 @@ import { lastOf } from './held-log.ts';
 import type { NewMember } from './new-members.ts';
 import type { Held, Survivor } from './survivor.ts';
 
-/** A survivor that can be recovered from. */
+/** A survivor whose identity and log are readable, so that a cluster can be recovered from it. */
 export type SoundSurvivor = Survivor & {
   readonly identity: NonNullable<Survivor['identity']>;
   readonly held: Held;
 };
 
-/** What a recovery would do, and what may be lost by it. */
+/** A report on what a recovery would do and which entries it may lose. */
 export interface RecoveryAccount {
   readonly clusterId: ClusterId;
   readonly group: GroupId;
-  /** In the order in which they were given. */
+  /** All survivors, in the order in which they were passed. */
   readonly survivors: readonly Survivor[];
-  /** The one whose log the new cluster begins with. */
+  /** The survivor whose log the new cluster starts with. */
   readonly chosen: SoundSurvivor;
-  /** The last entry that the new cluster holds. */
+  /** The position of the last entry that the new cluster will hold. */
   readonly last: LogPosition;
-  /** What others hold and the chosen one does not: it is not in the new cluster. */
+  /**
+   * The entries that other survivors hold but the chosen one does not. They will not be in the new cluster.
+   */
   readonly leftOut: readonly { readonly by: Survivor; readonly from: number; readonly to: LogPosition }[];
-  /** By the chosen one's configuration: these survivors could go on by themselves, and nothing needs to be lost. */
+  /**
+   * True if the undamaged survivors form a quorum of the chosen survivor's configuration. They could then
+   * simply be restarted, with no data loss.
+   */
   readonly isQuorum: boolean;
-  /** How many of its voters the undamaged survivors are. */
+  /** The number of voters in the chosen survivor's configuration, and how many of them survived undamaged. */
   readonly voters: { readonly all: number; readonly surviving: number };
-  /** Says that this very account was read. It is another one for other survivors or members. */
+  /**
+   * The phrase to pass as `confirm`, which proves that this exact report was read. It changes with the
+   * survivors and members.
+   */
   readonly phrase: string;
 }
 
-/** @throws RecoveryRefused (`damaged`, `several-groups`, `nothing-to-recover`). */
+/**
+ * Chooses a survivor and builds the recovery report.
+ *
+ * @throws RecoveryRefused (`damaged`, `several-groups`, `nothing-to-recover`).
+ */
 export function accountOf(
   clusterId: ClusterId,
   survivors: readonly Survivor[],
@@ -55,7 +67,7 @@ export function accountOf(
   if (last.index === 0) {
     throw new RecoveryRefused(
       'nothing-to-recover',
-      'the survivors hold no entry: found a new cluster instead',
+      'the survivors hold no entries: bootstrap a new cluster instead',
     );
   }
   const account = {
@@ -89,7 +101,7 @@ function refuseOtherGroups(survivors: readonly SoundSurvivor[]): void {
   throw new RecoveryRefused(
     'several-groups',
     `${first.directory} holds group ${first.held.group}, and ${other.directory} group ${other.held.group}; ` +
-      'give directories of one group',
+      'pass directories of a single group',
   );
 }
 

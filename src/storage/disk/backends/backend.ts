@@ -3,10 +3,10 @@ import type { SealedBlock } from '../block.ts';
 import type { BlockHeader } from '../block-header.ts';
 import type { StrayBytes } from '../stray-bytes.ts';
 
-/** Where a backend keeps a block. Opaque to all others. */
+/** The location of a block within a backend. Only the backend that created it may interpret it. */
 export type BlockLocation = { readonly backendLocation: unknown };
 
-/** Something found by a scan that has, or had, the form of a block. */
+/** A block found by a scan: either intact, or damaged but still identifiable by group and number. */
 export type ScannedBlock =
   | { readonly intact: true; readonly header: BlockHeader; readonly location: BlockLocation }
   | { readonly intact: false; readonly group: GroupId; readonly number: number; readonly torn: boolean };
@@ -14,58 +14,75 @@ export type ScannedBlock =
 export interface Scan {
   readonly blocks: readonly ScannedBlock[];
   readonly stray: StrayBytes;
-  /** Why a part, or all, of what is there could not be read, so that its blocks are missing; null when all was. */
+  /**
+   * Why some or all of the shard could not be read, in which case those blocks are missing. null if
+   * everything was read.
+   */
   readonly unreadable: string | null;
 }
 
 export interface ScanOptions {
   /**
-   * Reads every byte. Else a backend may believe what it noted of blocks when it wrote them: that they are damaged
-   * shows when they are read.
+   * If true, the scan reads every byte. Otherwise a backend may trust the indexes that it wrote earlier, and
+   * damage to a block is only detected when that block is read.
    */
   readonly isThorough: boolean;
 }
 
-/** Blocks that can only go together. */
+/**
+ * A file that cannot be deleted yet because some group still needs blocks in it. Its blocks can only be
+ * deleted together.
+ */
 export interface HeldFile {
   readonly bytes: number;
-  /** Of each group that may need something of it, the highest number that it has. */
+  /** For each group that may still need the file, the group's highest block number in it. */
   readonly highest: ReadonlyMap<GroupId, number>;
 }
 
-/** Keeps the blocks of one shard. One append is under way at a time. */
+/** Stores the blocks of one shard. At most one append is in flight at a time. */
 export interface Backend {
-  /** Once an append has resolved, the bytes that it was given may be overwritten. */
+  /**
+   * True if the backend copies appended bytes, so that the caller may reuse the buffers once `append` has
+   * resolved.
+   */
   readonly copiesBlocks: boolean;
-  /** Everything there; first, and once. It changes nothing. */
+  /** Lists all stored blocks without modifying anything. Call it once, before any other method. */
   scan(options: ScanOptions): Promise<Scan>;
-  /** Makes what the scan read durable, whatever became of the syncs of earlier runs. Before any append. */
+  /**
+   * Makes the data read by the scan durable, even if an earlier process failed to sync it. Call it before any
+   * append.
+   */
   settle(): Promise<void>;
   /**
-   * All of them, durable when it resolves, with their locations in the same order. `meanwhile` is called once the disk
-   * is at work: what is done in it makes nobody wait.
+   * Appends the blocks, and resolves with their locations, in the same order, once they are durable.
+   * `whileSyncing` is called after the disk I/O has started, so work done in it overlaps with the wait.
    */
   append(blocks: readonly SealedBlock[], meanwhile?: () => void): Promise<BlockLocation[]>;
-  /** The bytes of one block as they are now. */
+  /** Reads the current bytes of one block, without verifying them. */
   read(location: BlockLocation): Promise<Buffer>;
   /**
-   * As many of them, from the first on, as can be had with one read; none where that is only one. They are blocks of one group, in
-   * the order of their entries.
+   * Reads as many of the given blocks, starting with the first, as a single read can fetch. May return none
+   * if that would be only one block. The blocks must belong to one group and be in log order.
    */
   readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]>;
-  /** A block turned out to be damaged: the next scan reads all that it may have believed with it. */
+  /**
+   * Records that a block was found damaged, so that the next scan reads the actual data instead of trusting
+   * an index.
+   */
   doubt(location: BlockLocation): Promise<void>;
-  /** Removes blocks of the group with smaller numbers, now or later. */
+  /** Deletes the group's blocks with numbers below `number`, immediately or later. */
   dropBelow(group: GroupId, number: number): Promise<void>;
-  /** What stays although some of its groups need nothing of it any more; the oldest first. */
+  /** Returns the files that some of their groups no longer need but that others keep alive, oldest first. */
   heldFiles(): readonly HeldFile[];
   /**
-   * Moves what the scan could not read to a folder that is not there yet. Until then nothing is appended, if there is
-   * any. It is durable once the folders that names were moved between are synced, which is done here but for the one
-   * that `folder` is in.
+   * Quarantines the data that the scan could not read by moving it to `folder`, which must not exist yet. If
+   * there is such data, this must be called before any append. The move is durable once the source and target
+   * directories are synced. This method syncs all of them except the parent of `folder`.
    */
   putAside(folder: string): Promise<void>;
   close(): Promise<void>;
-  /** Instead of a scan: removes every block there is, whatever is wrong with it. Durable when it resolves. */
+  /**
+   * Deletes every block, damaged or not. Call it instead of `scan`. The deletion is durable when it resolves.
+   */
   erase(): Promise<void>;
 }

@@ -16,63 +16,80 @@ import { persistently } from './unreadable.ts';
 interface Segment {
   readonly name: string;
   readonly file: DiskFile;
-  /** Bytes of its blocks, and of whatever else is no zeros written ahead. */
+  /** The length of the segment in bytes, excluding preallocated zeros at its end. */
   size: number;
-  /** Up to where zeros were written behind that, ahead of the next commits. */
+  /** The file offset up to which zeros were preallocated for future commits. */
   zeroedTo: number;
-  /** An earlier run wrote them. */
+  /** True if the preallocated zeros were written by an earlier process. */
   hasOldZeros: boolean;
-  /** The highest number it holds of each group, be that block whole or not. */
+  /** The highest block number of each group in this segment, counting damaged blocks too. */
   readonly highest: Map<GroupId, number>;
-  /** Of all its blocks, while they are to become its index; null where there is one, or some of it is no whole block. */
+  /**
+   * The headers of all blocks, collected for the segment's future index. null if the index already exists or
+   * the segment contains damaged bytes.
+   */
   headers: HeaderRow | null;
-  /** It was found with an index, so all of it was synced: nobody writes it again. */
+  /**
+   * True if the scan found an index for the segment. It was then fully synced, and is never written again.
+   */
   isIndexed: boolean;
-  /** Some of it was changed so that nobody can say whose it was: it stays, as evidence. */
+  /**
+   * True if the segment has corrupt bytes that cannot be attributed to any group. It is then never deleted,
+   * to keep the evidence.
+   */
   hasStrayDamage: boolean;
   readonly reads: Set<Promise<unknown>>;
   isDropped: boolean;
 }
 
-/** Zeros are written ahead for at least so many commits like the present one: for fewer they cost more than they save. */
+/**
+ * Zeros are preallocated only if at least this many commits of the current size fit. For fewer, they cost
+ * more than they save.
+ */
 const COMMITS_AHEAD = 8;
-/** Nor for larger ones than this: each of their bytes would be written twice, and nothing gained. */
+/**
+ * Commits larger than this get no preallocated zeros, because writing each byte twice would cancel the gain.
+ */
 const SMALL_COMMIT_BYTES = 32 * 1024;
 
 /**
- * Append-only segment files. Blocks stand one after another, each saying how long it is; one commit is
- * one buffer, one write, one sync. Nothing is ever appended behind an unclean end: the next commit goes
- * to a new segment, so what an interrupted write left is at the end of a file for ever.
+ * Stores blocks in append-only segment files. Blocks are laid out back to back, each with its own length. One
+ * commit is one buffer, one write and one sync. Nothing is ever appended after an unclean end: the next
+ * commit goes to a new segment, so the remains of an interrupted write always stay at the end of a file.
  *
- * A small commit that makes the file longer makes it longer by zeros too, which the next ones overwrite. A file system then
- * has only their bytes to bring to the disk, and neither the file's length nor where its blocks lie. Nothing relies on
- * these zeros: a sync makes durable whatever its bytes need, and what was never written there reads as zeros in any case. They
- * are cut off when the segment is closed or followed by another; those of a run that was killed, before the next commit.
+ * A small commit that extends the file also preallocates zeros, which later commits overwrite. Their syncs
+ * then only have to flush data, not the file's length or extent map. Correctness does not depend on the
+ * zeros: a sync makes any necessary metadata durable, and unwritten ranges read as zeros anyway. The zeros
+ * are truncated when the segment is closed or the next one is started. Zeros left by a killed process are
+ * truncated before the next commit.
  */
 export class FilesBackend implements Backend {
   readonly copiesBlocks = true;
   readonly #disk: Disk;
   readonly #directory: string;
-  /** What the checksums of this storage's blocks begin with. */
+  /** The initial value of this storage's block checksums. */
   readonly #seed: number;
   readonly #segmentBytes: number;
   readonly #indexes: SegmentIndexes;
   readonly #segments: Segment[] = [];
-  /** Names of files that could not be read: nothing of them is known, and nothing is written to them. */
+  /** The names of the segment files that could not be read. They are never written to. */
   readonly #unreadable: string[] = [];
-  /** Names of segments that the scan found whole although their indexes are doubted. */
+  /** The names of the segments whose index was flagged as suspect, but which the scan found intact. */
   readonly #wholeAgain: string[] = [];
   readonly #lowest = new Map<GroupId, number>();
-  /** Files of removed segments. */
+  /** The pending `close` calls of deleted segment files. */
   readonly #closing = new Set<Promise<void>>();
-  /** For a commit and the zeros behind it; all zeros between two of those. */
+  /** A reusable buffer for a commit followed by preallocated zeros. It holds only zeros between uses. */
   #zeros = Buffer.alloc(0);
   #lastName = 0;
   #needsSegment = true;
-  /** Where the last commit stands, in the last segment that has one; null when there is none, or it is synced for sure. */
+  /**
+   * The byte range of the last commit found by the scan. null if there is none, or if it is known to be
+   * synced.
+   */
   #lastCommit: { readonly segment: Segment; readonly from: number; readonly to: number } | null = null;
 
-  /** @param segmentBytes - a segment that has grown to this is followed by another. */
+  /** @param segmentBytes - A new segment is started once the current one reaches this size. */
   constructor(disk: Disk, directory: string, seed: number, segmentBytes: number) {
     this.#disk = disk;
     this.#directory = directory;
@@ -101,18 +118,19 @@ export class FilesBackend implements Backend {
       this.#segments.push(segment);
       this.#take(segment, found, blocks);
       passThrough(found, stray);
-      // One that was indexed was followed by another, lost or not: it never grows again.
+      // An indexed segment once had a successor, even if that is now lost, so it must never be appended to.
       this.#needsSegment = !found.endsClean || segment.headers === null;
     }
-    // The index of a segment that is lost keeps its number from being used again too.
+    // Index files count too, so that the number of a lost segment is not reused.
     this.#lastName = names.reduce((last, name) => Math.max(last, numberIn(name)), 0);
     return { blocks, stray, unreadable: why.length === 0 ? null : why.join('; ') };
   }
 
   /**
-   * What a scan read may be in the cache only: a killed process leaves unsynced bytes there, and a sync
-   * that failed may have marked them as written, so that another sync does nothing. Only the last commit
-   * can be like that, since each was synced before the next; writing its bytes again makes them dirty.
+   * Makes the scanned data durable. It may exist only in the page cache: a killed process leaves unsynced
+   * bytes there, and a failed sync may have marked them clean, so that another sync would do nothing. Only
+   * the last commit can be affected, because each commit was synced before the next. Rewriting its bytes
+   * makes them dirty again.
    */
   async settle(): Promise<void> {
     if (this.#lastCommit !== null) {
@@ -126,7 +144,7 @@ export class FilesBackend implements Backend {
     for (const segment of this.#segments.slice(0, -1)) await this.#index(segment);
   }
 
-  /** Every file that could not be read; the others stay where they are. */
+  /** Moves the unreadable segment files to `folder`. Readable segments stay in place. */
   async putAside(folder: string): Promise<void> {
     await this.#disk.makeDirectory(folder);
     for (const name of this.#unreadable) await this.#disk.rename(this.#path(name), `${folder}/${name}`);
@@ -137,11 +155,12 @@ export class FilesBackend implements Backend {
   async append(blocks: readonly SealedBlock[], meanwhile?: () => void): Promise<BlockLocation[]> {
     const segment = this.#growing() ?? (await this.#beginSegment());
     const bytes = joined(blocks);
-    // Whether the file's length is durable is not known of an earlier run, so nothing is written within it.
+    // The file length left by an earlier process may not be durable, so its preallocated zeros are not
+    // reused.
     if (segment.hasOldZeros) await cutZeros(segment);
     await this.#write(segment, bytes);
     const syncing = segment.file.sync();
-    // Where it fails nothing is appended any more, so that it does not matter what is noted of it.
+    // The blocks can be recorded before the sync completes, because nothing is appended after a failed sync.
     const locations = noteAppended(segment, blocks);
     meanwhile?.();
     await syncing;
@@ -150,7 +169,7 @@ export class FilesBackend implements Backend {
 
   async read(location: BlockLocation): Promise<Buffer> {
     const { segment, offset, length } = location.backendLocation as Place;
-    if (segment.isDropped) throw new Error(`segment ${segment.name} is removed`);
+    if (segment.isDropped) throw new Error(`segment ${segment.name} has been deleted`);
     const reading = segment.file.read(offset, length);
     segment.reads.add(reading);
     try {
@@ -160,7 +179,10 @@ export class FilesBackend implements Backend {
     }
   }
 
-  /** Those that stand near each other in one segment, with what other groups have in between. */
+  /**
+   * Reads the leading blocks that lie close together in one segment with a single read, which also spans
+   * other groups' blocks between them.
+   */
   async readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]> {
     const near = nearPlaces(locations.map(({ backendLocation }) => backendLocation as Place));
     const [first, last] = [near[0], near.at(-1)];
@@ -173,7 +195,8 @@ export class FilesBackend implements Backend {
 
   async doubt(location: BlockLocation): Promise<void> {
     const { segment } = location.backendLocation as Place;
-    // It has no index to be doubted yet if it is the last, and must not get one by an append that is under way.
+    // The last segment has no index to flag yet. Dropping its headers stops an in-flight append from creating
+    // one.
     segment.headers = null;
     if (!segment.isDropped) await this.#indexes.doubt(segment.name);
   }
@@ -183,7 +206,8 @@ export class FilesBackend implements Backend {
     this.#lowest.set(group, number);
     const isDead = (segment: Segment): boolean =>
       !segment.hasStrayDamage && [...segment.highest].every(([of]) => !this.#mayNeed(of, segment));
-    // The last segment stays: appends go there, and its name keeps names from being used twice.
+    // The last segment is always kept: appends go there, and its name prevents segment numbers from being
+    // reused.
     const dead = this.#segments.slice(0, -1).filter(isDead);
     for (const segment of dead) {
       this.#segments.splice(this.#segments.indexOf(segment), 1);
@@ -195,7 +219,7 @@ export class FilesBackend implements Backend {
     if (dead.length > 0) await this.#disk.syncDirectory(this.#directory);
   }
 
-  /** The last two are left alone: whoever writes now may be about to let go of the one before the last. */
+  /** Skips the last two segments, because an active group may be about to release the second to last. */
   heldFiles(): HeldFile[] {
     return this.#segments.slice(0, -2).flatMap((segment): HeldFile[] => {
       const highest = new Map([...segment.highest].filter(([of]) => this.#mayNeed(of, segment)));
@@ -204,7 +228,7 @@ export class FilesBackend implements Backend {
     });
   }
 
-  /** Every file, whatever happens to the others. */
+  /** Closes every segment file, even if closing some of them fails. */
   async close(): Promise<void> {
     await this.#indexes.idle();
     const closed = await Promise.allSettled([
@@ -222,7 +246,7 @@ export class FilesBackend implements Backend {
     await this.#disk.syncDirectory(this.#directory);
   }
 
-  /** By its index, where that can be trusted; else by its bytes. */
+  /** Lists a segment's blocks from its index if that can be trusted, and otherwise by reading the segment. */
   async #read(segment: Segment, { isThorough }: ScanOptions): Promise<SegmentScan> {
     const { name, file, size } = segment;
     const index = await this.#indexes.find(name, size);
@@ -235,7 +259,7 @@ export class FilesBackend implements Backend {
       segment.zeroedTo = size;
       segment.size = found.end;
       const isWhole = found.strays.length === 0 && found.blocks.every(({ intact }) => intact);
-      // Where some of its bytes are no whole block, it is read each time it is opened.
+      // A segment that contains damaged bytes gets no index, so it is read in full on every open.
       segment.headers = isWhole ? headers : null;
       return found;
     }
@@ -248,7 +272,10 @@ export class FilesBackend implements Backend {
     return found;
   }
 
-  /** They are read while a log is opened, when there is nobody yet who could repair them. */
+  /**
+   * Verifies the blocks that contain configuration entries. Opening a log reads them, before any repair is
+   * possible.
+   */
   async #holdsConfigurations({ file }: Segment, blocks: readonly IndexedBlock[]): Promise<boolean> {
     for (const { header, offset, length } of blocks) {
       if (!header.hasConfiguration) continue;
@@ -257,7 +284,10 @@ export class FilesBackend implements Backend {
     return true;
   }
 
-  /** Not durable before the sync that follows. */
+  /**
+   * Writes a commit at the end of the segment, preallocating zeros if worthwhile. The caller must sync
+   * afterwards.
+   */
   #write(segment: Segment, bytes: Buffer): Promise<void> {
     const { file, size, zeroedTo } = segment;
     const end = size + bytes.length;
@@ -274,7 +304,7 @@ export class FilesBackend implements Backend {
     try {
       await file.write(size, this.#zeros.subarray(0, zeroedTo - size));
     } catch (error) {
-      // A disk that has no room for the zeros may have it for the commit.
+      // The disk may have space for the commit even though it has none for the zeros.
       if (!isForWantOfSpace(error)) throw error;
       await file.write(size, bytes);
     } finally {
@@ -286,7 +316,10 @@ export class FilesBackend implements Backend {
     return (highest.get(group) ?? -1) >= (this.#lowest.get(group) ?? 0);
   }
 
-  /** Once it is followed by another, and all of it is durable. */
+  /**
+   * Truncates a segment's zeros and writes its index. Call it only once the segment is durable and has a
+   * successor.
+   */
   async #index(segment: Segment): Promise<void> {
     await cutZeros(segment);
     const { name, headers, size } = segment;
@@ -294,11 +327,14 @@ export class FilesBackend implements Backend {
     segment.headers = null;
   }
 
-  /** Never under those that read it, since another file may get its descriptor; and no write waits for them. */
+  /**
+   * Closes a deleted segment's file in the background once its pending reads finish. Closing earlier could
+   * let another file reuse the descriptor.
+   */
   #closeAfterReads({ file, reads }: Segment): void {
     const closing = Promise.allSettled([...reads])
       .then(() => file.close())
-      // It holds nothing that anyone needs.
+      // The file is being deleted, so a failure to close it is harmless.
       .catch(() => {})
       .finally(() => this.#closing.delete(closing));
     this.#closing.add(closing);
@@ -332,7 +368,7 @@ export class FilesBackend implements Backend {
     }
   }
 
-  /** The last segment, as long as it may be appended to. */
+  /** Returns the last segment if it can still be appended to, and null otherwise. */
   #growing(): Segment | null {
     const last = this.#segments.at(-1);
     if (last === undefined || this.#needsSegment || last.size >= this.#segmentBytes) return null;
@@ -396,12 +432,13 @@ async function cutZeros(segment: Segment): Promise<void> {
 }
 
 async function closeSegment(segment: Segment): Promise<void> {
-  // Who only looks leaves them; and where they cannot be cut off they do no harm.
+  // Zeros from an earlier process are kept, so that a read-only open changes nothing. A failure to truncate
+  // is harmless.
   if (segment.zeroedTo > segment.size && !segment.hasOldZeros) await cutZeros(segment).catch(() => {});
   await segment.file.close();
 }
 
-/** In the order of their places. */
+/** Feeds a segment's intact blocks and stray bytes to `stray`, in file order. */
 function passThrough({ blocks, strays }: SegmentScan, stray: StrayBytes): void {
   const whole = blocks.filter((block) => block.intact);
   let next = 0;

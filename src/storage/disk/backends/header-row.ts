@@ -2,12 +2,15 @@ import { type BlockHeader, headerLength } from '../block-header.ts';
 
 const ROOM_BYTES = 4096;
 
-/** Headers of blocks as they stand on disk, one after another: copies, since a part would keep all of its block. */
+/**
+ * A growable buffer of encoded block headers. The headers are copied, because a view would keep its whole
+ * block in memory.
+ */
 export class HeaderRow {
   #room = Buffer.allocUnsafe(ROOM_BYTES);
   #length = 0;
 
-  /** @param block - its bytes, header first. */
+  /** @param block - The encoded block, starting with its header. */
   add({ group, runs }: BlockHeader, block: Buffer): void {
     const header = block.subarray(0, headerLength(group, runs.length));
     const end = this.#length + header.length;

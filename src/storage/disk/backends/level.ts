@@ -12,30 +12,36 @@ import { StrayBytes } from '../stray-bytes.ts';
 import type { Backend, BlockLocation, Scan, ScannedBlock } from './backend.ts';
 import { persistently, unreadableShard } from './unreadable.ts';
 
-/** Frozen: abstract-level copies any other options object for each batch, at thirty times the cost. */
+/**
+ * The options for a synced batch. They are frozen because abstract-level copies an unfrozen object for each
+ * batch, at thirty times the cost.
+ */
 const synced: Readonly<AbstractBatchOptions<Uint8Array, Uint8Array> & { sync: boolean }> = Object.freeze({
   sync: true,
 });
 const NUMBER_BYTES = 8;
 const ERASE_AT_ONCE = 1000;
-/** LevelDB keeps what was deleted until it comes to it, which under steady writing is late: it is told each time so much
- * was written. Told more often it would write the rest anew for little. */
+/**
+ * A manual LevelDB compaction is requested each time this many bytes have been written. Under steady writes
+ * LevelDB reclaims deleted data late, but compacting more often would rewrite live data for little gain.
+ */
 const COMPACT_EACH_BYTES = 32 * 1024 * 1024;
 
 /**
- * One LevelDB: the key is group and number, the value the block. LevelDB orders no concurrent batches, so
- * one is under way at a time, and it may drop or bring back records without an error: what must not go
- * back is kept outside of it, and a block that is not what its key says counts as changed.
+ * Stores blocks in one LevelDB database, keyed by group and block number. LevelDB does not order concurrent
+ * batches, so only one is in flight at a time. It may also lose or resurrect records without an error, so
+ * state that must never regress is kept outside the database, and a block that does not match its key counts
+ * as corrupt.
  */
 export class LevelBackend implements Backend {
-  /** A database in memory may keep the very bytes. */
+  /** An in-memory database may keep a reference to the caller's buffer. */
   readonly copiesBlocks = false;
   readonly #directory: string;
   readonly #disk: Disk;
   readonly #openDatabase: OpenDatabase;
   #database: Database;
   readonly #seed: number;
-  /** Of each group, below which it has no blocks. */
+  /** For each group, the block number below which all blocks have been deleted. */
   readonly #lowest = new Map<GroupId, number>();
   #bytesSinceCompaction = 0;
 
@@ -61,7 +67,7 @@ export class LevelBackend implements Backend {
     return { blocks, stray: new StrayBytes(), unreadable: null };
   }
 
-  /** LevelDB replays its log when it opens, and writes what it found anew. */
+  /** Does nothing: LevelDB replays its log when it opens, and rewrites the recovered data itself. */
   async settle(): Promise<void> {}
 
   async append(blocks: readonly SealedBlock[], meanwhile?: () => void): Promise<BlockLocation[]> {
@@ -81,7 +87,7 @@ export class LevelBackend implements Backend {
   async read(location: BlockLocation): Promise<Buffer> {
     const { group, number } = location.backendLocation as Named;
     const value = await this.#database.get(makeKey(group, number));
-    if (value === undefined) throw new Error('the database has lost the block');
+    if (value === undefined) throw new Error('the block is missing from the database');
     return bufferOf(value);
   }
 
@@ -93,7 +99,7 @@ export class LevelBackend implements Backend {
     return (await this.#database.getMany(keys)).map((value) => bufferOf(value ?? nothing));
   }
 
-  /** Each scan reads everything. */
+  /** Does nothing, because every scan of this backend reads all blocks. */
   async doubt(): Promise<void> {}
 
   async dropBelow(group: GroupId, number: number): Promise<void> {
@@ -106,12 +112,15 @@ export class LevelBackend implements Backend {
     }
   }
 
-  /** Each block goes by itself. */
+  /** Always empty, because this backend deletes blocks individually. */
   heldFiles(): readonly [] {
     return [];
   }
 
-  /** All of it, and a database that is empty takes its place. LevelDB's own repair brings back what was deleted. */
+  /**
+   * Moves the whole database to `folder` and creates an empty one. LevelDB's own repair is not used, because
+   * it resurrects deleted records.
+   */
   async putAside(folder: string): Promise<void> {
     await this.#database.close();
     await this.#disk.rename(this.#directory, folder);
@@ -142,7 +151,7 @@ export class LevelBackend implements Backend {
       parsed.header.group === group &&
       parsed.header.number === number &&
       bodyIsIntact(parsed.header, value);
-    // LevelDB's own log cuts off what was torn: whatever it shows was once written whole.
+    // LevelDB discards torn writes itself, so any value it returns was once written completely.
     if (!intact) return { intact: false, group, number, torn: false };
     return {
       intact: true,
@@ -152,13 +161,18 @@ export class LevelBackend implements Backend {
   }
 }
 
-/** What a key says. Where a block is, its header tells: a key for each that is kept would take as much memory again. */
+/**
+ * The fields encoded in a database key. A block's header doubles as its location, because keeping a key per
+ * block would double the memory use.
+ */
 type Named = Pick<BlockHeader, 'group' | 'number'>;
 
 const nothing = new Uint8Array(0);
 const deletion = (key: Uint8Array) => ({ type: 'del', key }) as const;
 
-/** The group, a zero byte, and the number with its highest byte first, so that keys sort by it. */
+/**
+ * Encodes a key as the group name, a zero byte, and the big-endian block number, so that keys sort by number.
+ */
 function makeKey(group: GroupId, number: number): Uint8Array {
   const key = Buffer.alloc(group.length + 1 + NUMBER_BYTES);
   key.write(group, 'latin1');

@@ -3,7 +3,11 @@ import type { Backend } from './backend.ts';
 import { FilesBackend } from './files.ts';
 import { LevelBackend } from './level.ts';
 
-/** The backend of one shard. @param seed - what the checksums of the storage's blocks begin with. */
+/**
+ * Creates the backend of one shard.
+ *
+ * @param seed - The initial value of the storage's block checksums.
+ */
 export function makeBackend(
   settings: Pick<FileStorageSettings, 'backend' | 'segmentBytes' | 'doors'>,
   folder: string,

@@ -1,16 +1,21 @@
-/** Where a block stands in a file. */
+/** The byte range of a block within a segment file. */
 export interface FilePlace {
   readonly segment: object;
   readonly offset: number;
   readonly length: number;
 }
 
-/** Read at once, at most. */
+/** The maximum size of one combined read. */
 const SPAN_BYTES_MAX = 1024 * 1024;
-/** Of other groups: to read more of them for nothing takes longer than another read. */
+/**
+ * The largest gap between two blocks that a combined read spans. Reading more unneeded bytes takes longer
+ * than a second read.
+ */
 const BETWEEN_BYTES_MAX = 64 * 1024;
 
-/** Those that are worth one read, from the first on. */
+/**
+ * Returns the leading extents that lie close enough together in one segment to be fetched with a single read.
+ */
 export function nearPlaces<Place extends FilePlace>(places: readonly Place[]): Place[] {
   const [first] = places;
   if (first === undefined) return [];

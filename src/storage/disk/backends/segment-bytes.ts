@@ -3,7 +3,10 @@ import type { DiskFile } from '../../../doors/disk.ts';
 
 const WINDOW_BYTES = 16 * 1024 * 1024;
 
-/** The bytes of a segment, of which a window is in memory at a time: it may be larger than what Node holds at once. */
+/**
+ * Reads a segment file through a sliding in-memory window, because the file may be too large for one Node
+ * buffer.
+ */
 export class SegmentBytes {
   readonly size: number;
   readonly #file: Pick<DiskFile, 'read'>;
@@ -17,7 +20,7 @@ export class SegmentBytes {
     this.#windowBytes = windowBytes;
   }
 
-  /** With its beginning in the window. */
+  /** Creates the reader, with the window loaded at the start of the file. */
   static async open(
     file: Pick<DiskFile, 'read'>,
     size: number,
@@ -28,14 +31,20 @@ export class SegmentBytes {
     return bytes;
   }
 
-  /** Fewer than `length` at the end of the file only; null when the window has not all of them. */
+  /**
+   * Returns a byte range from the window, or null if the window does not cover it. The result is shorter than
+   * `length` only at the end of the file.
+   */
   held(offset: number, length: number): Buffer | null {
     const end = Math.min(offset + length, this.size);
     if (offset < this.#from || end > this.#from + this.#window.length) return null;
     return this.#window.subarray(offset - this.#from, end - this.#from);
   }
 
-  /** Moves the window there. What `held` and `load` gave before stays as it is. */
+  /**
+   * Moves the window to `offset` and returns the range. Buffers returned earlier by `cached` and `load`
+   * remain valid.
+   */
   async load(offset: number, length: number): Promise<Buffer> {
     const wanted = Math.max(0, Math.min(Math.max(length, this.#windowBytes), this.size - offset));
     this.#window = bufferOf(await this.#file.read(offset, wanted));

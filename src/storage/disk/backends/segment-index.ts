@@ -5,14 +5,17 @@ import { type BlockHeader, parseHeader } from '../block-header.ts';
 import type { SegmentBytes } from './segment-bytes.ts';
 import type { SegmentBlock, SegmentScan } from './segment-scan.ts';
 
-/** `KIDX`, then the version, the checksum of all that follows it, and the segment's length; then the headers. */
+/**
+ * An index file consists of `KIDX`, the version, a checksum of all that follows, the segment's length, and
+ * the block headers.
+ */
 const MAGIC = 0x58_44_49_4b;
 const VERSION = 1;
 const CHECKSUM_AT = 8;
 const SIZE_AT = 12;
 const HEAD_BYTES = 20;
 
-/** Where a block of a whole segment was when it was written. */
+/** A block's header and its byte range in the segment, as recorded in the segment's index. */
 export interface IndexedBlock {
   readonly header: BlockHeader;
   readonly offset: number;
@@ -21,11 +24,11 @@ export interface IndexedBlock {
 
 export interface DecodedIndex {
   readonly blocks: readonly IndexedBlock[];
-  /** The segment is shorter than it was. */
+  /** True if the segment is now shorter than it was when it was indexed. */
   readonly isCutShort: boolean;
 }
 
-/** @param headers - of all blocks of a segment, in order, nothing between or after them. */
+/** @param headers - The encoded headers of all blocks of the segment, concatenated in order. */
 export function encodeIndex(headers: Buffer, segmentSize: number, seed: number): Buffer {
   const bytes = Buffer.allocUnsafe(HEAD_BYTES + headers.length);
   bytes.writeUInt32LE(MAGIC, 0);
@@ -37,8 +40,9 @@ export function encodeIndex(headers: Buffer, segmentSize: number, seed: number):
 }
 
 /**
- * @param segmentSize - as it is now. A segment that is shorter than it was has lost its end, and the index tells what.
- * @returns null where it is no index of a segment of this storage, or not one of all of it: torn, damaged, of another.
+ * @param segmentSize - The segment's current size. If it has shrunk, the index shows which blocks were lost.
+ * @returns null if the index is torn or damaged, belongs to another storage, or does not cover the whole
+ *   segment.
  */
 export function decodeIndex(bytes: Buffer, segmentSize: number, seed: number): DecodedIndex | null {
   if (bytes.length < HEAD_BYTES || bytes.readUInt32LE(0) !== MAGIC || bytes.readUInt32LE(4) !== VERSION) {
@@ -60,14 +64,14 @@ export function decodeIndex(bytes: Buffer, segmentSize: number, seed: number): D
   return offset === indexedSize ? { blocks, isCutShort: segmentSize < indexedSize } : null;
 }
 
-/** What the index says, without a look at the segment. */
+/** Builds a scan result from the index alone, without reading the segment. */
 export function asIndexed(blocks: readonly IndexedBlock[]): SegmentScan {
   return { blocks: blocks.map((block) => ({ intact: true, ...block })), strays: [], endsClean: true };
 }
 
 /**
- * What of an indexed segment is still there. Each block is known by name, whatever became of its bytes; and as all
- * of it was synced before it was indexed, whatever is not whole was changed.
+ * Verifies each block of an indexed segment. The index identifies every block even if its bytes are
+ * destroyed. The segment was fully synced before it was indexed, so a bad block is corrupt, never torn.
  */
 export async function checkIndexed(
   blocks: readonly IndexedBlock[],
@@ -83,7 +87,7 @@ export async function checkIndexed(
   return { blocks: checked, strays: [], endsClean: true };
 }
 
-/** Whatever became of its bytes: it was whole once. */
+/** Describes a block that was once written completely, but is now corrupt or unreadable. */
 export function asLost({ group, number }: BlockHeader): Extract<SegmentBlock, { intact: false }> {
   return { intact: false, group, number, torn: false };
 }

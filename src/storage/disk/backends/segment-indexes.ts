@@ -2,30 +2,37 @@ import type { Disk } from '../../../doors/disk.ts';
 import { readWholeFile } from '../record.ts';
 import { decodeIndex, encodeIndex, type IndexedBlock } from './segment-index.ts';
 
-/** Names of segments and of what stands beside them: a number, and what it is. */
+/**
+ * Segment files and their index files are named with a 12-digit number and an extension for the kind of file.
+ */
 export const SEGMENT_NAME = /^\d{12}\.blocks$/;
 const INDEX_NAME = /^\d{12}\.(?:index|doubted)$/;
 
 export interface FoundIndex {
   readonly blocks: readonly IndexedBlock[];
-  /** A block was found damaged since, or the segment is shorter now: it tells which there were, and vouches for none. */
+  /**
+   * True if a block was found damaged after indexing, or the segment has shrunk. The index then still lists
+   * the blocks, but each must be verified.
+   */
   readonly isDoubted: boolean;
 }
 
 /**
- * Beside each segment that is followed by another, the headers of its blocks, so that opening a log need not read all
- * of it. A copy of what the segment says: nothing waits for it and it is never synced, for one that is missing,
- * torn or of another size is made anew from the segment.
+ * Manages the index files of a shard. Every segment except the last has an index with its block headers, so
+ * that opening a log need not read the whole segment. An index is only a cache: no write waits for it and it
+ * is never synced, because one that is missing, torn or made for a shorter segment is rebuilt from the
+ * segment.
  *
- * A segment is indexed once a later one has begun, when all of it is durable; it never changes after that, and its
- * number is not used again. So a whole index is right about what was written, unless the segment is longer. Of what has
- * become of the bytes since it knows nothing: who reads a block checks it, and doubts the index where it is damaged.
+ * A segment is indexed once the next one is started, when all of it is durable. It never changes after that,
+ * and its number is never reused. A valid index therefore correctly lists what was written, unless the
+ * segment is longer than it records. An index cannot show later corruption, so every block read is verified,
+ * and a bad block flags the index as suspect (it is renamed to `.doubted`).
  */
 export class SegmentIndexes {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #seed: number;
-  /** Of work on the files; in the order of the calls. */
+  /** The tail of the queue of file operations, which run in call order. */
   #work: Promise<void> = Promise.resolve();
 
   constructor(disk: Disk, directory: string, seed: number) {
@@ -34,7 +41,10 @@ export class SegmentIndexes {
     this.#seed = seed;
   }
 
-  /** Of a segment of this size, 0 where that is not known; null when there is none that is whole. */
+  /**
+   * Loads a segment's index, or returns null if there is no valid one. Pass 0 for `segmentSize` if the size
+   * is unknown.
+   */
   async find(segment: string, segmentSize: number): Promise<FoundIndex | null> {
     for (const isDoubted of [true, false]) {
       const bytes = await readWholeFile(this.#disk, this.#path(segment, isDoubted)).catch(() => null);
@@ -44,7 +54,7 @@ export class SegmentIndexes {
     return null;
   }
 
-  /** Makes one, behind whatever is under way. */
+  /** Writes a segment's index in the background, after the operations already queued. */
   keep(segment: string, headers: Buffer, segmentSize: number): void {
     this.#behind(async () => {
       const file = await this.#disk.open(this.#path(segment, false), { create: true });
@@ -57,17 +67,20 @@ export class SegmentIndexes {
     });
   }
 
-  /** A block of the segment is not what was written: the next opening reads all of it. */
+  /**
+   * Flags a segment's index as suspect because a block is corrupt, so that the next open reads the whole
+   * segment.
+   */
   doubt(segment: string): Promise<void> {
     return this.#behind(() => this.#rename(segment, { toDoubted: true }));
   }
 
-  /** All of the segment was read again, and is whole. */
+  /** Clears the suspect flag after the whole segment was read again and found intact. */
   trustAgain(segment: string): void {
     this.#behind(() => this.#rename(segment, { toDoubted: false }));
   }
 
-  /** Those of segments that are gone. */
+  /** Deletes the index files whose segments no longer exist. */
   removeOrphans(): void {
     this.#behind(async () => {
       const names = await this.#disk.list(this.#directory);
@@ -85,12 +98,15 @@ export class SegmentIndexes {
     }
   }
 
-  /** Everything begun is done. */
+  /** Resolves when all queued operations have finished. */
   idle(): Promise<void> {
     return this.#work;
   }
 
-  /** What fails leaves a segment to be read in full when it is opened: the log itself has lost nothing. */
+  /**
+   * Queues a file operation and ignores its failure. The log loses nothing: at worst the next open reads a
+   * segment in full.
+   */
   #behind(task: () => Promise<void>): Promise<void> {
     this.#work = this.#work.then(task).catch(() => {});
     return this.#work;
@@ -106,7 +122,7 @@ export class SegmentIndexes {
   }
 }
 
-/** Of a name in the folder of a shard; 0 where it is none of ours. */
+/** Returns the segment number in a segment or index file name, or 0 for any other name. */
 export function numberIn(name: string): number {
   return SEGMENT_NAME.test(name) || INDEX_NAME.test(name) ? Number.parseInt(name, 10) : 0;
 }

@@ -4,55 +4,57 @@ import { type BlockHeader, blockMagic, headerLengthMin, parseHeader } from '../b
 import type { Stray } from '../recover.ts';
 import type { SegmentBytes } from './segment-bytes.ts';
 
-/** What a disk writes whole or not at all. */
+/** The size of a sector, the unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
-/** Where a header says how long it is. */
+/** The offset of the header length field within a block header. */
 const HEADER_LENGTH_AT = 8;
-/** None is longer: that would be a block of 65,000 terms. */
+/**
+ * An upper bound on the length of a block header. Reaching it would take a block with 65,000 different terms.
+ */
 const HEADER_BYTES_MAX = 1024 * 1024;
 const SEARCH_BYTES = 64 * 1024;
 
-/** What stands in the bytes of one segment. */
+/** The result of scanning one segment file. */
 export interface SegmentScan {
   readonly blocks: readonly SegmentBlock[];
-  /** Bytes that belong to no block that can be named, in the order of their places. */
+  /** The byte ranges that cannot be attributed to any identifiable block, in file order. */
   readonly strays: readonly { readonly offset: number; readonly stray: Stray }[];
-  /** Its last commit is whole, or it is empty: another may be appended. */
+  /** True if the segment is empty or its last commit is intact, so that another commit may be appended. */
   readonly endsClean: boolean;
 }
 
-/** By its bytes. */
+/** The result of scanning a segment's actual bytes rather than its index. */
 export interface ReadSegment extends SegmentScan {
-  /** Where the next commit belongs, if it ends clean: behind it stand at most zeros, which were written ahead. */
+  /** The offset for the next commit, if the segment ends clean. Only preallocated zeros can follow it. */
   readonly end: number;
 }
 
 export type SegmentBlock =
   | { readonly intact: true; readonly header: BlockHeader; readonly offset: number; readonly length: number }
-  /** Its header can be read and its body is not what was written. */
+  /** A block whose header is readable but whose body is not what was written. */
   | { readonly intact: false; readonly group: GroupId; readonly number: number; readonly torn: boolean };
 
-/** Bytes between whole blocks, or after the last one. Not empty. */
+/** A non-empty range of invalid bytes between intact blocks, or after the last one. */
 interface Gap {
   readonly from: number;
   readonly to: number;
   readonly isLast: boolean;
-  /** The block whose header stands at its start, if that much can be read. */
+  /** The block whose header starts the gap, or null if no valid header is there. */
   readonly named: { readonly header: BlockHeader; readonly end: number } | null;
 }
 
 /**
- * Finds every whole block. At bytes that are none it looks for the next one, so that damage hides
- * nothing behind it; lengths are believed only of blocks that are whole.
+ * Finds every intact block in a segment. After invalid bytes it searches for the next block magic, so that
+ * damage does not hide later blocks. Only the lengths of intact blocks are trusted.
  *
- * What an interrupted write leaves belongs to the last commit of a segment, and shows: the file ends too
- * early, or a sector was never written and reads as zeros. A gap before the last commit was synced
- * before that commit was written, so it is damage however it looks.
+ * An interrupted write can only affect the last commit of a segment, and is recognizable: the file ends too
+ * early, or an unwritten sector reads as zeros. A gap before the last commit was synced before that commit
+ * was written, so it is damage whatever it looks like.
  *
- * Behind the last commit a segment may hold zeros, written ahead for the next ones (`FilesBackend`). They are no gap,
- * and of one before them they are no part: with them any damage in the last commit would look like a tear.
+ * Preallocated zeros may follow the last commit (see `FilesBackend`). They are neither a gap nor part of a
+ * preceding gap. Otherwise any damage in the last commit would look like a torn write.
  *
- * @param onWhole - given each whole block while its bytes are there.
+ * @param onIntact - Called with each intact block while its bytes are in memory.
  */
 export async function scanSegment(
   bytes: SegmentBytes,
@@ -99,19 +101,19 @@ export async function scanSegment(
   return { blocks, strays, endsClean: gaps.every(({ from }) => from < lastCommit), end: at };
 }
 
-/** Where the next block may begin; the end of the file when there is none. */
+/** Returns the offset of the next block magic at or after `from`, or the file size if there is none. */
 async function nextMagic(bytes: SegmentBytes, from: number): Promise<number> {
   for (let at = from; at < bytes.size; ) {
     const piece = bytes.held(at, SEARCH_BYTES) ?? (await bytes.load(at, SEARCH_BYTES));
     const found = piece.indexOf(blockMagic);
     if (found !== -1) return at + found;
-    // It may stand across the end of the piece.
+    // Overlap the pieces, because the magic may straddle their boundary.
     at += Math.max(1, piece.length - blockMagic.length + 1);
   }
   return bytes.size;
 }
 
-/** The end of the last sector from there on that is not all zeros; `from` when none is. */
+/** Returns the end of the last sector after `from` that is not all zeros, or `from` if there is none. */
 async function endOfWritten(bytes: SegmentBytes, from: number): Promise<number> {
   let end = from;
   for (let at = from; at < bytes.size; ) {
@@ -123,7 +125,10 @@ async function endOfWritten(bytes: SegmentBytes, from: number): Promise<number> 
   return end === from ? from : Math.min(bytes.size, Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES);
 }
 
-/** The bytes of a command may look like a block's beginning: that piece of a gap is part of the block it is in. */
+/**
+ * Whether a gap starts inside a damaged block with a readable header. That happens when a command's bytes
+ * contain the block magic.
+ */
 function continuesNamed(gap: Gap, gaps: readonly Gap[]): boolean {
   return gaps.some(({ from, named }) => named !== null && from < gap.from && gap.from < named.end);
 }
@@ -138,7 +143,7 @@ async function looksTorn(bytes: SegmentBytes, { from, to, isLast, named }: Gap):
   );
 }
 
-/** A whole sector, or what of one lies in the range, reads as zeros. */
+/** Whether any sector in the range, or the part of it that lies within the range, is all zeros. */
 async function hasUnwrittenSector(bytes: SegmentBytes, from: number, to: number): Promise<boolean> {
   for (let sector = from - (from % SECTOR_BYTES); sector < to; sector += SECTOR_BYTES) {
     const start = Math.max(sector, from);
@@ -149,7 +154,10 @@ async function hasUnwrittenSector(bytes: SegmentBytes, from: number, to: number)
   return false;
 }
 
-/** Fewer bytes than the header says it has, or than any header has. `rest` is the beginning of so many. */
+/**
+ * Whether the last `length` bytes of a segment start like a header but are too few to hold it. `rest` holds
+ * the first of those bytes.
+ */
 function headerIsCutShort(rest: Buffer, length: number): boolean {
   const start = rest.subarray(0, blockMagic.length);
   if (!start.equals(blockMagic.slice(0, start.length))) return false;

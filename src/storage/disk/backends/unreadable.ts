@@ -1,10 +1,15 @@
 import { StrayBytes } from '../stray-bytes.ts';
 import type { Backend, Scan } from './backend.ts';
 
-/** So often a read is tried that the disk fails: one that failed once is no damage yet. */
+/** How many times a read is attempted when it fails with EIO. A single failure does not count as damage. */
 const ATTEMPTS = 5;
 
-/** @returns the error when the disk fails it every time. @throws what is not said by the disk of its medium. */
+/**
+ * Runs `read`, retrying if it fails with EIO.
+ *
+ * @returns the value, or the error if every attempt failed with EIO.
+ * @throws any other error immediately.
+ */
 export async function persistently<T>(read: () => Promise<T>): Promise<{ value: T } | { error: Error }> {
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -17,14 +22,17 @@ export async function persistently<T>(read: () => Promise<T>): Promise<{ value: 
   }
 }
 
-/** abstract-level wraps the reason of a failed opening. */
+/**
+ * Whether an error is EIO. The caller checks `cause` too, because abstract-level wraps the error of a failed
+ * open.
+ */
 function isOfTheMedium(error: unknown): error is Error {
   return error instanceof Error && 'code' in error && error.code === 'EIO';
 }
 
 /**
- * A shard of which nothing can be read: all of its blocks are missing. Any group may have had blocks there, and that
- * is what bytes say as well which were changed so that nobody can tell whose they were.
+ * Returns the scan result for a shard that cannot be read at all. Any group may have had blocks there, so the
+ * result reports unattributable damaged bytes, which affect every group.
  */
 export function unreadableShard(why: string): Scan {
   const stray = new StrayBytes();
@@ -33,11 +41,13 @@ export function unreadableShard(why: string): Scan {
 }
 
 /**
- * A shard of which not all could be read. Until something is to be written nothing is changed; then what could not be
- * read is put aside first, so that it never turns up again beside what is written in its place.
+ * Wraps the backend of a shard that is partly or wholly unreadable. Nothing on disk changes until the first
+ * write. The unreadable data is quarantined before that write, so that it can never reappear next to its
+ * replacement.
  *
- * @param found - null where there is nothing at all, not even a folder: that is evidence too, as long as it is so.
- * @param replace - makes the one that is written to.
+ * @param found - The existing backend, or null if even the shard's folder is missing. The folder is not
+ *   recreated early, because its absence is evidence of the damage.
+ * @param replace - Quarantines the unreadable data and returns the backend to write to.
  */
 export function puttingAsideFirst(found: Backend | null, replace: () => Promise<Backend>): Backend {
   let replacing: Promise<Backend> | null = null;
@@ -51,7 +61,7 @@ export function puttingAsideFirst(found: Backend | null, replace: () => Promise<
   };
   return {
     copiesBlocks: false,
-    scan: async () => unreadableShard('it was scanned before'),
+    scan: async () => unreadableShard('the shard has already been scanned'),
     settle: async () => current?.settle(),
     append: async (blocks, meanwhile) => (await replaced()).append(blocks, meanwhile),
     read: async (location) => (current ?? (await replaced())).read(location),
