@@ -13,7 +13,10 @@ import type {
 import { bootOf } from './replication/boots.ts';
 import type { RaftState } from './state.ts';
 
-/** Why an envelope is not acted upon, whatever the present role and term; null to go on with it. */
+/**
+ * Returns the reason to drop an envelope regardless of the current role and term, or null if it passes these
+ * checks.
+ */
 export function refusal(state: RaftState, envelope: Envelope): DropReason | null {
   const { from, to, message } = envelope;
   if (!isRaftMessage(message)) return 'unexpected-in-role';
@@ -27,8 +30,8 @@ export function refusal(state: RaftState, envelope: Envelope): DropReason | null
 }
 
 /**
- * Entering a cluster is the embedder's, as far as it takes place before there is anything to agree upon; so are mending
- * what its disk lost, and handing proposals to the leader.
+ * Returns whether this is a Raft protocol message, which carries a term. The other kinds (bootstrap, joining,
+ * log repair, proposal forwarding and host heartbeats) are mostly handled by the code that embeds the core.
  */
 export function isRaftMessage(message: Message): message is RaftMessage {
   switch (message.kind) {
@@ -47,7 +50,10 @@ export function isRaftMessage(message: Message): message is RaftMessage {
   }
 }
 
-/** As `refusal`, for one who may be of no cluster yet, and need not know which incarnation it speaks to. */
+/**
+ * Like `dropReason`, but for a JoinRequest. Its sender may belong to no cluster yet, and may not know the
+ * receiver's incarnation.
+ */
 export function joinRefusal(state: RaftState, envelope: Envelope, request: JoinRequest): DropReason | null {
   const { from, to } = envelope;
   if (state.clusterId === null) return 'wrong-cluster';
@@ -59,7 +65,7 @@ export function joinRefusal(state: RaftState, envelope: Envelope, request: JoinR
     : 'malformed';
 }
 
-/** Whether the numbers of a message can be those of a correct replica. */
+/** Returns whether a correct replica could have sent the terms, indexes and offsets in this message. */
 function isSound(message: RaftMessage, clusterId: ClusterId): boolean {
   if (!isCount(message.term)) return false;
   switch (message.kind) {
@@ -111,7 +117,10 @@ function isSound(message: RaftMessage, clusterId: ClusterId): boolean {
   }
 }
 
-/** Of a snapshot of committed entries, so not of a later term than the leader's; bytes only from inside it. */
+/**
+ * Checks a snapshot chunk. A snapshot covers only committed entries, so its term cannot exceed the leader's
+ * term, and the chunk must lie within the snapshot.
+ */
 function isSoundChunk({ term, snapshot, offset, data }: InstallSnapshot): boolean {
   return (
     snapshot.index > 0 &&
@@ -120,12 +129,15 @@ function isSoundChunk({ term, snapshot, offset, data }: InstallSnapshot): boolea
     isCount(snapshot.size) &&
     isCount(offset) &&
     offset + data.length <= snapshot.size &&
-    // Only the question how far the receiver is comes without bytes.
+    // The only valid empty chunk is the leader's progress query, whose offset is the snapshot size.
     (data.length > 0 || offset === snapshot.size)
   );
 }
 
-/** Entries follow one another, and terms never fall along a log nor pass the leader's. */
+/**
+ * Checks that the entries have consecutive indexes, and that their terms never decrease or exceed the
+ * leader's term.
+ */
 function isSoundAppend(message: AppendEntries, clusterId: ClusterId): boolean {
   const { prevLogIndex, prevLogTerm, entries, term } = message;
   if (!isPosition(prevLogIndex, prevLogTerm)) return false;
@@ -148,12 +160,18 @@ function isRequestId({ boot, sequence }: RequestId): boolean {
   return isCount(boot) && isCount(sequence);
 }
 
-/** An index with the term of its entry: only "before the first entry" has index 0 and term 0. */
+/**
+ * Returns whether the index and term form a valid log position. They are 0 only together, before the first
+ * entry.
+ */
 function isPosition(index: number, term: number): boolean {
   return isCount(index) && isCount(term) && (index === 0) === (term === 0);
 }
 
-/** Milliseconds, perhaps with a fraction. One without end would be a promise without end. */
+/**
+ * Returns whether the value is a finite, non-negative number of milliseconds; fractions are allowed. An
+ * infinite value would give the leader a lease that never expires.
+ */
 function isMoment(value: number): boolean {
   return Number.isFinite(value) && value >= 0;
 }

@@ -2,9 +2,9 @@ import type { FreshAsOf } from './reads/state.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * The state as a string that is equal for states that behave alike: moments are told relative to now,
- * request ids relative to the oldest one outstanding, and what only counts for an observer is left out.
- * For hashing, and for exploring states without visiting one twice.
+ * Serializes the state so that states with the same behaviour give the same string. Times are relative to
+ * now, request ids are relative to the oldest outstanding one, and statistics are omitted. Use it to hash
+ * states, or to explore a state space without visiting a state twice.
  */
 export function canonical(state: RaftState): string {
   const { now, writes, persistedBytes } = state;
@@ -43,7 +43,7 @@ export function canonical(state: RaftState): string {
         stall: ago(state.timers.stall),
         newcomers: ago(state.timers.newcomers),
       },
-      // What has run out does not matter any more, however long ago.
+      // An expired period no longer affects behaviour, no matter how long ago it expired.
       silentUntil: state.silentUntil > now ? state.silentUntil - now : 0,
       leaderHeardAt: heardAgo !== null && heardAgo > -electionTimeoutMinMs ? heardAgo : null,
       quorumConfirmedAt: ago(state.quorumConfirmedAt),
@@ -103,7 +103,7 @@ export function canonical(state: RaftState): string {
                 giveUpAt: ago(one.giveUpAt),
               })),
             },
-      // They follow from the entries.
+      // The byte counts are omitted because they can be derived from the entries.
       log: { ...state.log, bytesThrough: undefined, bytesBefore: 0 },
       issuedBytes: state.issuedBytes - persistedBytes,
       persistedBytes: 0,
@@ -116,7 +116,8 @@ export function canonical(state: RaftState): string {
         ...progress,
         contactAt: ago(progress.contactAt),
         promisedUntil: ago(progress.promisedUntil),
-        // Stamps are moments of another clock, and only that one makes anything of them.
+        // Stamp values are omitted: they are times on the follower's clock, and only the follower interprets
+        // them.
         stamped: progress.stamped?.round ?? null,
         provenFreshness: progress.provenFreshness?.index ?? null,
         recoveringAt: ago(progress.recoveringAt),

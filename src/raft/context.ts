@@ -5,11 +5,13 @@ import type { Envelope, Message } from './message.ts';
 import type { RandomSource } from './options.ts';
 import type { RaftState } from './state.ts';
 
-/** What every function of the core works on: the state it changes and the effects it leaves behind. */
+/**
+ * The argument shared by the core's functions: the state that they modify and the effects that they produce.
+ */
 export interface Context {
   readonly state: RaftState;
   readonly random: RandomSource;
-  /** Since the last `takeEffects()`. */
+  /** The effects produced since the last `takeEffects()` call. */
   effects: Effect[];
 }
 
@@ -21,7 +23,7 @@ export function send(context: Context, to: MemberId, message: Message): void {
   context.effects.push({ kind: 'send', envelope: envelopeOf(context.state, to, message) });
 }
 
-/** @param to - whatever else is known of it stays out of the message. */
+/** @param to - The recipient. Only its id and incarnation are copied into the envelope. */
 export function envelopeOf(
   { clusterId, group, self }: Pick<RaftState, 'clusterId' | 'group' | 'self'>,
   to: Envelope['to'],
@@ -30,7 +32,7 @@ export function envelopeOf(
   return { clusterId, group, from: self, to: { id: to.id, incarnation: to.incarnation }, message };
 }
 
-/** A message that is not acted upon is counted and observable, never an error. */
+/** Counts an ignored message and emits a `message-dropped` event. Dropping a message is never an error. */
 export function drop(context: Context, from: NodeId, reason: DropReason): void {
   const { drops } = context.state;
   drops[reason] = (drops[reason] ?? 0) + 1;

@@ -11,7 +11,10 @@ import type { Progress } from './replication/progress.ts';
 import type { ReceivingSnapshot } from './replication/state.ts';
 import type { RaftState } from './state.ts';
 
-/** One line each, the same bytes for the same thing: what traces are made of. */
+/**
+ * The functions in this file format a value as one line of trace output. Equal values always give identical
+ * text.
+ */
 
 export function describeEnvelope({ from, to, message }: Envelope): string {
   return `${from.id}->${to.id} ${describeMessage(message)}`;
@@ -158,7 +161,7 @@ export function describeEvent(event: RaftEvent): string {
     case 'commit-advanced':
       return `commitIndex=${event.commitIndex} in term ${event.term}`;
     case 'log-truncated':
-      return `log cut from ${event.from} on in term ${event.term}`;
+      return `log truncated from ${event.from} in term ${event.term}`;
     case 'message-dropped':
       return `message from ${event.from} dropped: ${event.reason}`;
     case 'clock-anomaly':
@@ -183,17 +186,17 @@ export function describeEvent(event: RaftEvent): string {
     case 'log-compacted':
       return `log begins after ${event.index}`;
     case 'leadership-transfer-begun':
-      return `hands over to ${event.to}: ${event.reason}`;
+      return `transferring leadership to ${event.to}: ${event.reason}`;
     case 'leadership-transfer-ended':
-      return `handing over to ${event.to} ended: ${event.outcome}`;
+      return `leadership transfer to ${event.to} ended: ${event.outcome}`;
     case 'no-transfer-target':
-      return `${describeHandicap(event.stalled)}, and nobody is fit to take over`;
+      return `${describeHandicap(event.stalled)}, and no voter can take over`;
     case 'log-repaired':
-      return `entries ${event.from} to ${event.to} are held again`;
+      return `entries ${event.from} to ${event.to} repaired`;
     case 'repair-abandoned':
-      return `nobody has what is missing after entry ${event.lastIndex}`;
+      return `no peer has the missing entries after entry ${event.lastIndex}`;
     case 'log-whole':
-      return `the log up to ${event.lastIndex} lacks nothing any more`;
+      return `the log is intact again up to ${event.lastIndex}`;
   }
 }
 
@@ -243,7 +246,7 @@ function describeReceiving(receiving: ReceivingSnapshot | null): string[] {
   return [`receiving ${snapshot.index}/${snapshot.term} ${far}`];
 }
 
-/** Terms of the whole log, run by run: `1x3 2x1` is 1 1 1 2. */
+/** Formats the last index and the run-length encoded terms of the log: `4(1x3 2x1)` means terms 1 1 1 2. */
 function describeRuns({ log }: RaftState): string {
   const runs = log.runs.map(({ term, firstIndex }, position) => {
     const next = log.runs[position + 1]?.firstIndex ?? log.lastIndex + 1;
@@ -252,7 +255,7 @@ function describeRuns({ log }: RaftState): string {
   return `${log.lastIndex}(${runs.join(' ')})`;
 }
 
-/** Index and term of the first, and how many follow to which: `none`, `5/2`, `5/2..9/3`. */
+/** Formats the index/term of the first and last entries: `none`, `5/2(command)` or `5/2..9/3`. */
 function describeEntries(entries: readonly Entry[]): string {
   const first = entries[0];
   const last = entries[entries.length - 1];

@@ -5,7 +5,10 @@ import type { SnapshotMeta } from './log/snapshot.ts';
 import type { Configuration } from './membership/configuration.ts';
 import type { Envelope } from './message.ts';
 
-/** What the core wants done. Plain data, drained with `takeEffects()`, in any order. */
+/**
+ * An action that the core asks its embedder to perform. Effects are plain data, collected with
+ * `takeEffects()`. Different kinds of effect may be performed in any order.
+ */
 export type Effect =
   | WriteEffect
   | SendEffect
@@ -18,57 +21,70 @@ export type Effect =
   | ReadGrantedEffect
   | EventEffect;
 
-/** What must survive a crash besides the log (paper, figure 2: persistent state). */
+/** The state that must survive a crash, apart from the log (paper, figure 2: persistent state). */
 export interface HardState {
   readonly term: Term;
   readonly votedFor: MemberId | null;
-  /** Only while the log lacks entries that may have been acknowledged, because the disk lost them. */
+  /**
+   * Present only while the log lacks entries that this replica may have acknowledged and the disk then lost.
+   */
   readonly missing?: MissingEntries;
 }
 
-/** Entries up to here may have been acknowledged, and not all of them are held; see replication/damage.ts. */
+/**
+ * The last log position that a replica with a damaged log may have acknowledged. The replica lacks some of
+ * the entries up to this position; see replication/damage.ts.
+ */
 export interface MissingEntries {
   readonly term: Term;
-  /** null: not known, but nothing was acknowledged in a later term. */
+  /**
+   * The index of that position. Null if it is unknown; even then, nothing was acknowledged in a term after
+   * `term`.
+   */
   readonly index: Index | null;
 }
 
 /**
- * One atomic write. Hand it to the storage at once and in order; several may be under way. When it is
- * durable call `persisted(writeId)`; when it failed, `writeFailed`.
+ * One atomic write. Submit writes to the storage immediately and in order; several may be in flight. Call
+ * `persisted(writeId)` when the write is durable, or `writeFailed` if it fails.
  */
 export interface WriteEffect {
   readonly kind: 'write';
   readonly writeId: RequestId;
   readonly hardState?: HardState;
-  /** Remove every entry from this index on, before appending. */
+  /** If set, truncate the log before appending: remove this entry and all later ones. */
   readonly cutFrom?: Index;
-  /** Consecutive; the first follows the log's end after the cut. May be empty. */
+  /** Consecutive entries to append at the end of the log, after any truncation. May be empty. */
   readonly entries: readonly Entry[];
   /**
-   * The log begins after `index` from now on: everything up to it is in a durable snapshot. Where the log
-   * holds another term there, or ends before, it is replaced by the floor alone. Comes without entries.
+   * The new compaction point. A durable snapshot covers all entries up to its `index`, and the log now begins
+   * after it. If the log ends before that index or has a different term there, discard the entire log. A
+   * write that sets `floor` has no entries.
    */
   readonly floor?: LogFloor;
 }
 
-/** Where a log begins: everything up to `index` is in a snapshot. All zero for a log from entry 1. */
+/**
+ * The compaction point of a log: a snapshot covers all entries up to `index`, and the log begins after it.
+ * Index and term are 0 if the log was never compacted.
+ */
 export interface LogFloor {
   readonly index: Index;
   readonly term: Term;
-  /** The configuration in force at `index`; null at index 0. */
+  /** The configuration in effect at `index`, or null at index 0. */
   readonly configuration: Configuration | null;
 }
 
-/** A message that may leave now. */
+/** A message that can be sent immediately, without waiting for any write. */
 export interface SendEffect {
   readonly kind: 'send';
   readonly envelope: Envelope;
 }
 
 /**
- * Committed entries to apply, `from` .. `to` inclusive. Entries that the core no longer caches are
- * durable and are read from the storage. Answer with `applied(to)`; the next range comes only then.
+ * A range of committed entries to apply, `from` to `to` inclusive. Entries that the core no longer caches are
+ * durable, so read them from the storage. Call `applied(to)` when done; the core issues the next range only
+ * after that.
  */
 export interface ApplyEffect {
   readonly kind: 'apply';
@@ -76,17 +92,24 @@ export interface ApplyEffect {
   readonly to: Index;
 }
 
-/** Entries wanted from the storage for a peer that lags behind the cache. Answer with `loaded`. */
+/**
+ * A request to read entries from the storage, for a peer that needs entries older than the cache. Respond
+ * with `loaded`.
+ */
 export interface LoadEffect {
   readonly kind: 'load';
   readonly loadId: RequestId;
   readonly from: Index;
-  /** Inclusive. Fewer may be returned, at least one. */
+  /**
+   * The last index to read, inclusive. The storage may return fewer entries, but must return at least one.
+   */
   readonly to: Index;
   readonly bytesMax: number;
 }
 
-/** Bytes of an own snapshot wanted for a peer. Answer with `snapshotLoaded`. */
+/**
+ * A request to read part of a local snapshot so that it can be sent to a peer. Respond with `snapshotLoaded`.
+ */
 export interface LoadSnapshotEffect {
   readonly kind: 'load-snapshot';
   readonly loadId: RequestId;
@@ -96,10 +119,13 @@ export interface LoadSnapshotEffect {
 }
 
 /**
- * The next bytes of a snapshot that a leader sends; the first chunk of a transfer has offset 0, the others
- * follow without gaps. Answer each with `snapshotWritten` once the next may come. After the last (it ends at
- * `snapshot.size`) verify the whole, make it durable, and answer `snapshotStored`; `snapshotFailed` when
- * it is not what `snapshot` says. An error of the disk is a failed write.
+ * The next chunk of a snapshot received from the leader, to be written to the storage. The first chunk of a
+ * transfer has offset 0, and the others follow without gaps. Call `snapshotWritten` when ready for the next
+ * chunk.
+ *
+ * After the last chunk, which ends at `snapshot.size`, verify the complete snapshot, make it durable, and
+ * call `snapshotStored`. Call `snapshotFailed` if the content does not match `snapshot`. Report a disk error
+ * as a failed write.
  */
 export interface ReceiveSnapshotEffect {
   readonly kind: 'receive-snapshot';
@@ -109,15 +135,18 @@ export interface ReceiveSnapshotEffect {
   readonly data: Uint8Array;
 }
 
-/** Nothing more comes of this transfer: what was written of it may go. */
+/**
+ * Ends an incomplete snapshot transfer. No more chunks will follow, so the partial snapshot can be deleted.
+ */
 export interface AbandonSnapshotEffect {
   readonly kind: 'abandon-snapshot';
   readonly transferId: RequestId;
 }
 
 /**
- * The log was replaced by this snapshot, which is stored: the state machine is to be restored from it. No
- * range is being applied. Answer with `restored(snapshot.index)`; ranges to apply come only then.
+ * A request to restore the state machine from a stored snapshot that has replaced the log. No entries are
+ * being applied when it is issued. Call `restored(snapshot.index)` when done; apply effects resume only after
+ * that.
  */
 export interface RestoreEffect {
   readonly kind: 'restore';
@@ -125,8 +154,9 @@ export interface RestoreEffect {
 }
 
 /**
- * This read, asked for with `requestRead`, may be served: from a state machine that holds every entry up to `index`,
- * whenever it does. It says nothing of others: one that goes by a lease overtakes one that must not.
+ * Grants a read that was started with `requestRead`. The read can be served at any time after the state
+ * machine has applied `index`. The grant covers only this read: a lease read can be granted before an earlier
+ * read that needs a heartbeat round.
  */
 export interface ReadGrantedEffect {
   readonly kind: 'read-granted';
@@ -134,7 +164,7 @@ export interface ReadGrantedEffect {
   readonly index: Index;
 }
 
-/** Something worth observing. No answer is expected. */
+/** An event for observers. The core expects no response. */
 export interface EventEffect {
   readonly kind: 'event';
   readonly event: RaftEvent;

@@ -5,43 +5,52 @@ import type { JoinOutcome } from './message.ts';
 
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
-/** Things that happened in the core, for logs, metrics and the lab. */
+/** An event emitted by the core, for logging, metrics and the lab. */
 export type RaftEvent =
   | { readonly kind: 'role-changed'; readonly term: Term; readonly role: Role; readonly reason: string }
-  /** `leader` is null when none is known (any more). */
+  /** The known leader changed. `leader` is null if no leader is known. */
   | { readonly kind: 'leader-changed'; readonly term: Term; readonly leader: NodeId | null }
   | { readonly kind: 'commit-advanced'; readonly term: Term; readonly commitIndex: Index }
   | { readonly kind: 'log-truncated'; readonly term: Term; readonly from: Index }
   | { readonly kind: 'message-dropped'; readonly from: NodeId; readonly reason: DropReason }
   | { readonly kind: 'clock-anomaly'; readonly anomaly: ClockAnomaly; readonly byMs: number }
-  /** Another configuration is in force here: appended, rolled back (`rolledBack`), or out of a snapshot. */
+  /**
+   * A different configuration took effect on this replica: it was appended, restored by a log truncation
+   * (`rolledBack`), or loaded from a snapshot.
+   */
   | {
       readonly kind: 'configuration-changed';
       readonly index: Index;
       readonly configuration: Configuration;
       readonly rolledBack: boolean;
     }
-  /** A change that this leader carries out got further. */
+  /** A membership change run by this leader made progress. */
   | {
       readonly kind: 'membership-progress';
       readonly changeId: RequestId;
       readonly progress: MembershipProgress;
     }
-  /** It ended. `superseded`: this replica leads no more, and its successor may finish the change or undo it. */
+  /**
+   * A membership change ended. `superseded` means that this replica is no longer the leader, and the next
+   * leader may complete the change or drop it.
+   */
   | {
       readonly kind: 'membership-ended';
       readonly changeId: RequestId;
       readonly outcome: 'completed' | 'aborted' | 'superseded';
       readonly reason: string;
     }
-  /** Somebody asked to be let in, and was answered. Repeated only when the answer differs. */
+  /**
+   * A node asked to join the cluster and was given `answer`. Emitted again for the same node only if the
+   * answer changes.
+   */
   | {
       readonly kind: 'newcomer';
       readonly member: MemberId;
       readonly address: string;
       readonly answer: JoinOutcome;
     }
-  /** A committed configuration does not list this replica any more, which an earlier one did. */
+  /** This replica was a member, and a committed configuration no longer lists it. */
   | { readonly kind: 'removed'; readonly configuration: Configuration }
   | {
       readonly kind: 'snapshot-transfer';
@@ -49,36 +58,48 @@ export type RaftEvent =
       readonly index: Index;
       readonly phase: 'begun' | 'resumed' | 'restarted' | 'completed' | 'failed';
     }
-  /** A leader's snapshot replaced this log, or its beginning. */
+  /** A snapshot from the leader replaced the local log, or a prefix of it. */
   | { readonly kind: 'snapshot-installed'; readonly index: Index; readonly term: Term }
-  /** The log begins after `index` now. */
+  /** The log was compacted and now begins after `index`. */
   | { readonly kind: 'log-compacted'; readonly index: Index }
-  /** A leader began to hand over to `to`: it takes no proposals until that has ended. */
+  /** The leader started a leadership transfer to `to`, and accepts no proposals until the transfer ends. */
   | {
       readonly kind: 'leadership-transfer-begun';
       readonly leadershipTransferId: RequestId;
       readonly to: NodeId;
       readonly reason: string;
     }
-  /** `stepped-down`: this replica leads no more; whoever leads next is told by `leader-changed`. */
+  /**
+   * A leadership transfer ended. `stepped-down` means that this replica is no longer the leader;
+   * `leader-changed` reports the next one.
+   */
   | {
       readonly kind: 'leadership-transfer-ended';
       readonly leadershipTransferId: RequestId;
       readonly to: NodeId;
       readonly outcome: 'stepped-down' | 'timed-out' | 'not-a-voter-any-more';
     }
-  /** A leader that should hand over, by `why`, found nobody fit to take over. It goes on. */
+  /**
+   * The leader tried to transfer leadership for the reason in `stalled`, but found no healthy target. It
+   * remains leader.
+   */
   | { readonly kind: 'no-transfer-target'; readonly stalled: Handicap }
-  /** Peers gave back entries that the disk had lost; the log is held up to `to` again. */
+  /** Peers supplied the entries that the disk had lost, and the log is complete up to `to` again. */
   | { readonly kind: 'log-repaired'; readonly from: Index; readonly to: Index }
-  /** Nobody has what is missing after `lastIndex`: the leader's log takes the place of what follows. */
+  /**
+   * No peer can supply the missing entries after `lastIndex`, so the rest of the log is replaced by
+   * replication from the leader.
+   */
   | { readonly kind: 'repair-abandoned'; readonly lastIndex: Index }
-  /** All that was acknowledged is held again, or replaced by what the cluster committed: it may lead again. */
+  /**
+   * A damaged log is intact again: every acknowledged entry was restored or replaced by committed entries.
+   * The replica may become leader again.
+   */
   | { readonly kind: 'log-whole'; readonly lastIndex: Index };
 
-/** How far a change of the membership is. */
+/** The current phase of a membership change. */
 export type MembershipProgress =
-  /** New members replicate as learners; `behind` counts the entries they lack. */
+  /** The new members are replicating as learners. `behind` is the number of entries that each one lacks. */
   | {
       readonly phase: 'catching-up';
       readonly members: readonly {
@@ -87,11 +108,14 @@ export type MembershipProgress =
         readonly caughtUp: boolean;
       }[];
     }
-  /** The joint configuration is appended: every decision needs both majorities. */
+  /**
+   * The joint configuration has been appended, so every decision needs a majority of both the old and the new
+   * voters.
+   */
   | { readonly phase: 'joint'; readonly index: Index }
-  /** The new configuration is appended and not yet committed. */
+  /** The new configuration has been appended but is not committed yet. */
   | { readonly phase: 'leaving-joint'; readonly index: Index }
-  /** The old configuration is appended anew and not yet committed. */
+  /** The old configuration has been appended again but is not committed yet. */
   | { readonly phase: 'aborting'; readonly index: Index };
 
 export type DropReason =
@@ -105,18 +129,27 @@ export type DropReason =
   | 'unexpected-in-role'
   | 'promised-to-leader'
   | 'not-fit-to-lead'
-  /** An append, or the end of one: too much waits for the disk already. */
+  /**
+   * Some or all entries of an AppendEntries were dropped because too many bytes are already waiting to be
+   * written.
+   */
   | 'disk-backlog'
-  /** An append, or the end of one, or of a snapshot: the own disk is nearly full. */
+  /**
+   * A snapshot chunk, or some or all entries of an AppendEntries, were dropped because the local disk is
+   * nearly full.
+   */
   | 'disk-nearly-full'
-  /** An append, or the end of one: entries in the middle of this log are being asked for. */
+  /**
+   * An AppendEntries was dropped because this replica is still fetching missing entries in the middle of its
+   * log.
+   */
   | 'repairing'
   | 'malformed';
 
-/** What of a replica stands still though the rest of it goes on. */
+/** The part of a replica that has stopped making progress while the process keeps running. */
 export type Stalled = 'storage' | 'state-machine';
 
-/** Why a leader should hand over. `disk-space`: its disk is nearly full. */
+/** The reason why a leader should transfer leadership. `disk-space` means that its disk is nearly full. */
 export type Handicap = Stalled | 'disk-space';
 
 export type ClockAnomaly = 'backward' | 'gap' | 'wall-divergence';

@@ -1,19 +1,28 @@
 /** A server's name, chosen by the operator: 1 to 64 characters of `A-Z a-z 0-9 . _ -`. */
 export type NodeId = string;
-/** 16 lower-case hex digits, random, made when a storage is created: an emptied disk is another server. */
+/**
+ * A random id of 16 lower-case hex digits, generated when a storage is created. A server whose disk was wiped
+ * gets a new incarnation and counts as a different server.
+ */
 export type Incarnation = string;
-/** 16 lower-case hex digits, random, made at bootstrap. */
+/** A random id of 16 lower-case hex digits, generated when the cluster is bootstrapped. */
 export type ClusterId = string;
-/** One of several independent logs that share a storage and an endpoint. Same characters as a NodeId. */
+/**
+ * The name of a Raft group, one of several independent logs that can share a storage and an endpoint. It uses
+ * the same characters as a NodeId.
+ */
 export type GroupId = string;
 
-/** What a configuration lists: an (id, incarnation) pair. */
+/** The identity of a member in a configuration: its node id together with the incarnation of its storage. */
 export interface MemberId {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
 }
 
-/** One run of one member. `boot` is 1 at the first open of a storage and grows by one at every open. */
+/**
+ * Identifies one run of a member. The boot number `boot` is 1 when its storage is first opened, and increases
+ * by one each time it is reopened.
+ */
 export interface ReplicaId extends MemberId {
   readonly boot: number;
 }
@@ -22,9 +31,12 @@ export function sameMember(a: MemberId, b: MemberId): boolean {
   return a.id === b.id && a.incarnation === b.incarnation;
 }
 
-/** Ids of writes, loads and reads. They contain the boot, so they never recur. */
+/**
+ * The id of a write, load, read or other request. It includes the boot number, so ids are not reused after a
+ * restart.
+ */
 export interface RequestId {
   readonly boot: number;
-  /** 1, 2, 3, ... within the boot. */
+  /** A counter that starts at 1 in each boot. */
   readonly sequence: number;
 }

@@ -1,4 +1,7 @@
-/** A fact that Raft guarantees was found false. The replica must stop: better silent than wrong. */
+/**
+ * Thrown when a property that Raft guarantees does not hold. The replica must stop, because continuing could
+ * produce wrong results.
+ */
 export class InvariantViolation extends Error {
   readonly code = 'KONTIKI_INVARIANT_VIOLATION';
   constructor(message: string) {

@@ -4,13 +4,16 @@ import type { CommandProposal, ProposalBound } from './log/proposal.ts';
 import type { SnapshotMeta } from './log/snapshot.ts';
 import type { Metadata } from './membership/configuration.ts';
 
-/** What travels between two replicas. */
+/** A message between two replicas, with its sender, recipient, cluster and group. */
 export interface Envelope {
-  /** null while the sender belongs to no cluster yet (before bootstrap). */
+  /** The sender's cluster id, or null if the sender has not bootstrapped or joined a cluster yet. */
   readonly clusterId: ClusterId | null;
   readonly group: GroupId;
   readonly from: ReplicaId;
-  /** `incarnation` is null where the sender does not know it (bootstrap and joining only). */
+  /**
+   * The recipient. `incarnation` is null if the sender does not know it, which happens only during bootstrap
+   * and joining.
+   */
   readonly to: { readonly id: NodeId; readonly incarnation: string | null };
   readonly message: Message;
 }
@@ -27,7 +30,7 @@ export type Message =
   | ProposeAnswer
   | HostWord;
 
-/** What the core acts upon; all of it has a term. */
+/** A Raft protocol message. These messages are handled by the core, and each carries a term. */
 export type RaftMessage =
   | RequestPreVote
   | PreVoteResponse
@@ -43,10 +46,13 @@ export type RaftMessage =
   | ReadIndexRequest
   | ReadIndexResponse;
 
-/** "Would you vote for me in `term`?" Nothing is persisted for it (dissertation 9.6). */
+/**
+ * Asks whether the receiver would vote for the sender in `term`. Neither side persists anything (dissertation
+ * 9.6).
+ */
 export interface RequestPreVote {
   readonly kind: 'RequestPreVote';
-  /** The term the sender would campaign in: its own plus one. */
+  /** The term in which the sender would campaign: its current term plus one. */
   readonly term: Term;
   readonly lastLogIndex: Index;
   readonly lastLogTerm: Term;
@@ -54,24 +60,30 @@ export interface RequestPreVote {
 
 export interface PreVoteResponse {
   readonly kind: 'PreVoteResponse';
-  /** The asked term when granted; the answerer's own term when refused. */
+  /** The requested term if the pre-vote is granted, or the responder's current term if it is refused. */
   readonly term: Term;
   readonly granted: boolean;
 }
 
-/** Leaves only once the sender's own term and vote are durable. */
+/**
+ * A candidate's request for a vote. It is sent only after the candidate's term and its vote for itself are
+ * durable.
+ */
 export interface RequestVote {
   readonly kind: 'RequestVote';
   readonly term: Term;
   readonly lastLogIndex: Index;
   readonly lastLogTerm: Term;
-  /** The leader of the term before asked the sender to campaign: what was promised to that leader is waived. */
+  /**
+   * Whether the leader of the previous term asked the sender to campaign. If so, voters grant the vote even
+   * if they had recent contact with that leader.
+   */
   readonly leadershipTransfer: boolean;
 }
 
 export interface VoteResponse {
   readonly kind: 'VoteResponse';
-  /** The answerer's term. A granted one leaves only once the vote is durable. */
+  /** The responder's term. A response that grants the vote is sent only after the vote is durable. */
   readonly term: Term;
   readonly granted: boolean;
 }
@@ -81,7 +93,7 @@ export interface AppendEntries {
   readonly term: Term;
   readonly prevLogIndex: Index;
   readonly prevLogTerm: Term;
-  /** Consecutive from `prevLogIndex + 1`; empty in a probe. */
+  /** Consecutive entries starting at `prevLogIndex + 1`. May be empty, as in a probe. */
   readonly entries: readonly Entry[];
   readonly leaderCommit: Index;
 }
@@ -92,43 +104,65 @@ export interface AppendAccepted {
   readonly kind: 'AppendEntriesResponse';
   readonly accepted: true;
   readonly term: Term;
-  /** Promise: everything up to here equals the leader's log and is durable. */
+  /**
+   * The follower's log matches the leader's and is durable up to this index. The leader counts it towards
+   * commitment.
+   */
   readonly matchIndex: Index;
-  /** No promise, flow control only: everything up to here equals the leader's log; `>= matchIndex`. */
+  /**
+   * The follower's log matches the leader's up to this index, but may not be durable yet. Used only for flow
+   * control; at least `matchIndex`.
+   */
   readonly verifiedIndex: Index;
 }
 
-/** The consistency check failed, or the term is stale (then `term` is greater than the asked one). */
+/**
+ * Rejects an AppendEntries because the consistency check failed or its term is stale. In the second case,
+ * `term` is greater than the request's term.
+ */
 export interface AppendRejected {
   readonly kind: 'AppendEntriesResponse';
   readonly accepted: false;
   readonly term: Term;
-  /** The `prevLogIndex` refused; tells answers to different probes apart. */
+  /** The `prevLogIndex` of the rejected request. The leader uses it to match the response to a probe. */
   readonly rejectedIndex: Index;
-  /** The last index at which the logs may still agree, and its term here (etcd's reject hint idea). */
+  /**
+   * The last index at which the logs may still match; `hintTerm` is the follower's term there (as in etcd's
+   * reject hint).
+   */
   readonly hintIndex: Index;
   readonly hintTerm: Term;
-  /** The answerer's disk lost entries that it may have acknowledged, and it behaves accordingly (replication/damage.ts). */
+  /**
+   * Set if the follower's disk lost entries that it may have acknowledged, and the follower is handling the
+   * loss safely (replication/damage.ts).
+   */
   readonly incomplete?: true;
 }
 
 export interface Heartbeat {
   readonly kind: 'Heartbeat';
   readonly term: Term;
-  /** 1, 2, 3, ... within the term: which round of heartbeats an answer belongs to. */
+  /** The number of the heartbeat round, starting at 1 in each term. Responses echo it. */
   readonly round: number;
-  /** min(commitIndex, the receiver's matchIndex): never beyond what the receiver is known to hold. */
+  /**
+   * min(commitIndex, the receiver's matchIndex), so that it never covers entries that the receiver is not
+   * known to have.
+   */
   readonly leaderCommit: Index;
-  /** How fresh the receiver's state is, as far as that is proven; null: no news. */
+  /** The leader's latest proof of how fresh the receiver's state is, or null if there is none. */
   readonly freshness: ProvenFreshness | null;
 }
 
 /**
- * Everything that anybody had been told was committed when the receiver sent the heartbeat answer of `stamp` lies
- * at `index` or before: the sender was confirmed as leader, by a round that it began after it had that answer.
+ * A proof that lets a follower bound the staleness of its local reads: every entry that was reported as
+ * committed when the follower sent the heartbeat response with `stamp` is at or below `index`. It holds
+ * because a quorum confirmed the leader in a round that began after the leader received that response.
  */
 export interface ProvenFreshness {
-  /** The boot of the receiver that gave the stamp: the clock of another run says nothing here. */
+  /**
+   * The follower's boot number when it issued the stamp. A stamp is meaningless on the clock of another
+   * process run.
+   */
   readonly boot: number;
   readonly stamp: number;
   readonly index: Index;
@@ -137,64 +171,98 @@ export interface ProvenFreshness {
 export interface HeartbeatResponse {
   readonly kind: 'HeartbeatResponse';
   readonly term: Term;
-  /** Echoed; 0 when the heartbeat was of a stale term. */
+  /** The round of the heartbeat being acknowledged, or 0 if that heartbeat had a stale term. */
   readonly round: number;
-  /** As in AppendAccepted. */
+  /** The index up to which the follower's log matches the leader's and is durable, as in AppendAccepted. */
   readonly matchIndex: Index;
-  /** As in AppendAccepted: lets the leader see that an append it sent before this round was lost. */
+  /**
+   * The index up to which the follower's log matches the leader's, durable or not. It lets the leader detect
+   * that an append sent before this round has not arrived.
+   */
   readonly verifiedIndex: Index;
-  /** From the moment it answered, the sender votes for nobody else for this many milliseconds of its clock. */
+  /**
+   * The vote hold-off: after sending this response, the follower will not vote for another candidate for this
+   * many milliseconds on its own clock.
+   */
   readonly promiseMs: number;
-  /** When it was sent, on the sender's own clock; it comes back in `Heartbeat.freshness`. Means nothing elsewhere. */
+  /**
+   * The time of sending on the follower's clock. Only the follower interprets it, when the leader returns it
+   * in `Heartbeat.freshness`.
+   */
   readonly stamp: number;
-  /** The sender's disk is nearly full: it takes no entries until it says otherwise. */
+  /**
+   * Set if the follower's disk is nearly full. The follower accepts no entries until it sends a response
+   * without this flag.
+   */
   readonly nearlyFull?: true;
 }
 
-/** One chunk of the leader's snapshot, for a follower whose next entry the leader's log does not hold any more. */
+/**
+ * One chunk of the leader's snapshot, for a follower that needs entries that the leader has already
+ * compacted.
+ */
 export interface InstallSnapshot {
   readonly kind: 'InstallSnapshot';
   readonly term: Term;
   readonly snapshot: SnapshotMeta;
-  /** Where `data` begins in the content; `snapshot.size` asks only how far the follower is. */
+  /**
+   * The offset of `data` in the snapshot. An offset of `snapshot.size` with no data only queries the
+   * follower's progress.
+   */
   readonly offset: number;
   readonly data: Uint8Array;
 }
 
 /**
- * How much of the snapshot the follower has written; flow control, no promise. That the snapshot is
- * installed is said by an ordinary accepted append, once it is durable.
+ * Reports how much of a snapshot the follower has written. It is used only for flow control and does not
+ * imply durability. Once the snapshot is durable and installed, the follower sends an ordinary accepted
+ * AppendEntriesResponse.
  */
 export interface InstallSnapshotResponse {
   readonly kind: 'InstallSnapshotResponse';
   readonly term: Term;
-  /** Which snapshot is meant: an answer about another one is no news. */
+  /**
+   * Identifies the snapshot, together with `snapshotTerm`. The leader ignores responses about any other
+   * snapshot.
+   */
   readonly snapshotIndex: Index;
   readonly snapshotTerm: Term;
-  /** The next offset wanted: everything before it is written. `size` while it is being verified and installed. */
+  /**
+   * The next offset that the follower needs; all earlier bytes are written. It equals the snapshot size
+   * during verification and installation.
+   */
   readonly offset: number;
 }
 
 /**
- * "Campaign now": a leader hands over to a voter whose log is as long as its own (dissertation 3.10). It may come
- * late, when the leader had long given up handing over.
+ * Asks a voter that has the leader's entire log to campaign immediately, for a leadership transfer
+ * (dissertation 3.10). It can arrive long after the leader has abandoned the transfer.
  */
 export interface TimeoutNow {
   readonly kind: 'TimeoutNow';
   readonly term: Term;
 }
 
-/** "Up to where must I have applied the log to read what is current?" From a replica that does not lead (6.4). */
+/**
+ * A follower's or learner's request to the leader for the index that it must apply before serving a
+ * linearizable read (dissertation 6.4).
+ */
 export interface ReadIndexRequest {
   readonly kind: 'ReadIndexRequest';
   readonly term: Term;
-  /** The latest of the asker's reads that wait; the answer is good for all before it too. Never given out twice. */
+  /**
+   * The id of the requester's latest pending read. The response also covers all its earlier reads. Ids are
+   * never reused.
+   */
   readonly readId: RequestId;
-  /** The leader may answer by its lease, without a round of heartbeats. */
+  /** Whether the leader may respond based on its lease, without a heartbeat round. */
   readonly lease: boolean;
 }
 
-/** The answerer led at some moment after the request had come, with this commit index. */
+/**
+ * The response to a ReadIndexRequest. At some moment after the request arrived, the responder was the leader
+ * and `index` was its commit index.
+ */
 export interface ReadIndexResponse {
   readonly kind: 'ReadIndexResponse';
   readonly term: Term;
@@ -203,82 +271,106 @@ export interface ReadIndexResponse {
 }
 
 /**
- * "I am this pair, at this address": from a replica that belongs to no cluster yet, that was emptied, or that
- * hears no leader and may have been removed or have moved. Promises nothing, asks for no vote.
+ * Announces the sender's identity and address, and asks to be admitted. A replica sends it if it belongs to
+ * no cluster yet, if its disk was wiped, or if it has no contact with a leader and may have been removed or
+ * changed its address. It has no effect on terms or votes.
  */
 export interface JoinRequest {
   readonly kind: 'JoinRequest';
   readonly address: string;
   readonly metadata: Metadata;
-  /** 0: it holds nothing. */
+  /** The last index of the sender's log, or 0 if the log is empty. */
   readonly lastLogIndex: Index;
 }
 
 export interface JoinAnswer {
   readonly kind: 'JoinAnswer';
   readonly answer: JoinOutcome;
-  /** The boot that asked: the answer is for no other run of that pair. */
+  /** The boot number of the requester. The answer does not apply to any other run of the same member. */
   readonly boot: number;
-  /** Where to ask instead, or whom to expect; null when the answerer knows of no leader. */
+  /** The leader to ask instead, or to expect heartbeats from. Null if the responder knows no leader. */
   readonly leader: { readonly id: NodeId; readonly address: string } | null;
 }
 
 export type JoinOutcome =
-  /** The answerer does not lead. */
+  /** The responder is not the leader. Send the request to the leader instead. */
   | 'ask-leader'
-  /** The pair is a member; the leader will be heard. */
+  /** The requester is already a member, and the leader will contact it. */
   | 'listed'
-  /** The id is a member's whose incarnation is gone, and the replacement is under way. */
+  /**
+   * The requester has the id of a member whose old incarnation is gone, and is now replacing that
+   * incarnation.
+   */
   | 'replacing'
-  /** Noted; an operator has to add it (or to approve that it replaces its predecessor). */
+  /**
+   * The request was recorded. An operator must add the node, or approve it as the replacement of its old
+   * incarnation.
+   */
   | 'waiting-for-operator'
-  /** Noted; another change of the membership has to end first. */
+  /**
+   * The request was recorded but cannot be decided yet, typically because another membership change must
+   * finish first.
+   */
   | 'waiting-for-change'
-  /** Refused: the member of this id is another incarnation, and well. */
+  /** Refused: another incarnation or run of this id is a member and is still in contact with the leader. */
   | 'member-is-alive'
-  /** Refused for ever: this incarnation was replaced. */
+  /** Refused permanently: this incarnation has been replaced. */
   | 'retired'
-  /** Refused for ever: a later boot of this pair was heard; its storage was copied or rolled back. */
+  /**
+   * Refused permanently: the requester's data directory was copied or rolled back. The leader has seen a
+   * higher boot number or a longer log from it.
+   */
   | 'boot-went-back'
-  /** Refused: it belongs to another cluster. */
+  /** Refused: the requester belongs to another cluster. */
   | 'other-cluster';
 
-/** Sent by the first listed member of a bootstrap to all listed ones. */
+/**
+ * Sent by the first member in the bootstrap list to the others, to check that they are empty before the
+ * cluster is created.
+ */
 export interface BootstrapQuery {
   readonly kind: 'BootstrapQuery';
-  /** The founder's whole list, in its order. */
+  /** The sender's complete bootstrap list, in its configured order. */
   readonly members: readonly BootstrapMember[];
 }
 
-/** A member of a cluster that is not founded yet, as its operator wrote it down. */
+/** An initial member of a cluster that has not been bootstrapped yet, as configured by the operator. */
 export interface BootstrapMember {
   readonly id: NodeId;
-  /** Where its transport can be reached. */
+  /** The address at which the member's transport can be reached. */
   readonly address: string;
 }
 
 export interface BootstrapAnswer {
   readonly kind: 'BootstrapAnswer';
-  /** No cluster id, no entries, no term: never part of anything. The incarnation is in the envelope. */
+  /**
+   * Whether the responder has no cluster id, entries or term, and so has never been part of a cluster. Its
+   * incarnation is in the envelope.
+   */
   readonly empty: boolean;
-  /** The answerer's own list when it differs from the asker's; null when it has none, or the same. */
+  /**
+   * The responder's bootstrap list if it differs from the requester's. Null if the lists are equal or the
+   * responder has none.
+   */
   readonly otherMembers: readonly BootstrapMember[] | null;
 }
 
 /**
- * "Which entries did my disk lose?" From whoever holds an entry on both sides of a hole in its log, or the last of the
- * hole's entries by term and index. Neither promises anything, whatever the terms: who holds the anchor holds, before
- * it, the very entries that the asker held (Log Matching, paper 5.3).
+ * Asks a peer for entries that the requester's disk has lost. The requester must know the index and term of
+ * an anchor: an entry after the gap, or the gap's last entry.
+ *
+ * The exchange is independent of terms and leadership, and acknowledges nothing. A peer whose log contains
+ * the anchor has the same entries before it as the requester had (Log Matching, paper 5.3).
  */
 export interface RepairRequest {
   readonly kind: 'RepairRequest';
   readonly requestId: RequestId;
-  /** The missing entries, both inclusive. */
+  /** The first missing index. The range extends to `to`, inclusive. */
   readonly from: Index;
   readonly to: Index;
-  /** An entry at or after `to` that the asker's log has. */
+  /** The index and term of an entry at or after `to` in the requester's log. */
   readonly anchor: { readonly index: Index; readonly term: Term };
-  /** Bytes of entries that one answer may have (at least one entry always fits). */
+  /** The maximum bytes of entries in one response. A response can always hold at least one entry. */
   readonly bytesMax: number;
 }
 
@@ -288,7 +380,9 @@ export interface RepairEntries {
   readonly kind: 'RepairAnswer';
   readonly requestId: RequestId;
   readonly held: true;
-  /** Consecutive, at least one; the last is the last that was asked for. Durable where they come from. */
+  /**
+   * One or more consecutive entries, ending with the last requested one. They are durable on the responder.
+   */
   readonly entries: readonly Entry[];
 }
 
@@ -300,28 +394,34 @@ export interface RepairRefused {
 }
 
 export type RepairRefusal =
-  /** They are in a snapshot. */
+  /** The responder has compacted the requested entries into a snapshot. */
   | 'compacted'
-  /** The answerer's log has no such anchor, or has lost these entries itself. */
+  /**
+   * The responder's log does not contain the anchor, or the responder has also lost the requested entries.
+   */
   | 'not-held';
 
 /**
- * "You lead: propose these." From a replica that was asked to hand them on. Each request is sent until it is answered, and
- * has one answer, however often it comes.
+ * Forwards proposals to the leader from a replica that has forwarding enabled. The sender retransmits the
+ * request until it gets a response. The leader proposes it at most once, and gives duplicates the same
+ * response.
  */
 export interface ProposeRequest {
   readonly kind: 'ProposeRequest';
-  /** Of one sender a later request comes only when the ones before are done with. */
+  /** The id of the request. A sender issues a new request only after its earlier ones have finished. */
   readonly requestId: RequestId;
-  /** In which the receiver leads; they are proposed in no other term. */
+  /**
+   * The term in which the receiver is believed to be leader. The proposals are never appended in any other
+   * term.
+   */
   readonly leaderTerm: Term;
-  /** None: "what became of this request?" */
+  /** The proposals to append. An empty list only queries the outcome of the request. */
   readonly proposals: readonly CommandProposal[];
 }
 
 export type ProposeAnswer = ProposalsAppended | ProposalsRefused;
 
-/** They are entries of the answerer's log, one after the other. */
+/** The forwarded proposals were appended to the leader's log as consecutive entries, starting at `first`. */
 export interface ProposalsAppended {
   readonly kind: 'ProposeAnswer';
   readonly requestId: RequestId;
@@ -329,7 +429,10 @@ export interface ProposalsAppended {
   readonly first: { readonly index: Index; readonly term: Term };
 }
 
-/** None of them was proposed, and none of them will be, whatever of this request comes yet; but for `not-received`. */
+/**
+ * None of the forwarded proposals was appended. Unless the reason is `not-received`, none ever will be, even
+ * if a duplicate of the request arrives later.
+ */
 export interface ProposalsRefused {
   readonly kind: 'ProposeAnswer';
   readonly requestId: RequestId;
@@ -338,21 +441,24 @@ export interface ProposalsRefused {
 }
 
 export type ProposeRefusal =
-  /** The answerer does not lead that term any more. */
+  /** The responder is no longer the leader in the requested term. */
   | 'not-leader'
-  /** It may be over soon, and then the same replica leads on. */
+  /** A leadership transfer is in progress. If it fails, the same leader soon accepts proposals again. */
   | 'transferring-leadership'
   | ProposalBound
-  /** Only the question came, so far. */
+  /** The leader has received the outcome query, but not yet the request with the proposals. */
   | 'not-received';
 
 /**
- * Between two processes that hold replicas of several groups: which of those rest (host/silence.ts). It goes to no group, and
- * its words are the hosts' own.
+ * A host heartbeat, exchanged between two processes that each host several Raft groups. It reports which
+ * groups are quiescent (host/silence.ts). It is not addressed to any group, and only the hosts interpret its
+ * body.
  */
 export interface HostWord {
   readonly kind: 'HostWord';
-  /** A later one of the same boot replaces the ones before. */
+  /**
+   * The sequence number. A higher number from the same boot of the sender supersedes all earlier messages.
+   */
   readonly sequence: number;
   readonly body: Uint8Array;
 }

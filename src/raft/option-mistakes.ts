@@ -1,4 +1,4 @@
-/** How what somebody gave as an option is told back: short, and whatever it is. */
+/** Formats any option value briefly for use in an error message. */
 export function shown(value: unknown): string {
   if (typeof value === 'string')
     return JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}...` : value);
@@ -7,14 +7,16 @@ export function shown(value: unknown): string {
   return typeof value === 'object' && value !== null ? 'an object' : String(value);
 }
 
-/** An object whose properties can be options. */
+/** Returns whether the value can be an options object: an object that is not null or an array. */
 export function isOptions(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** One sentence for each property that is no option: a misspelled one would be ignored without a word. */
+/**
+ * Returns one error message for each unknown property, so that a misspelled option is not silently ignored.
+ */
 export function unknownOptions(given: object, known: readonly string[], prefix = ''): string[] {
   return Object.keys(given)
     .filter((name) => !known.includes(name))
-    .map((name) => `${prefix}${name}: no such option; there are ${known.join(', ')}`);
+    .map((name) => `${prefix}${name}: no such option; valid options are ${known.join(', ')}`);
 }

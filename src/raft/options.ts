@@ -1,63 +1,96 @@
 import { shown } from './option-mistakes.ts';
 
-/** Bounds and times of one replica's core. Plain data. */
+/** The timeouts and limits of one replica's Raft core. */
 export interface RaftOptions {
   /**
-   * The shortest election timeout, and the promise to a leader; milliseconds. A promise is kept through a restart by
-   * being silent for as long as this, so a restart with a smaller value may break one that was given with the
-   * greater. Where leases are in use, read none (`clockDriftMaxRatio` null everywhere) while it is lowered.
+   * The minimum election timeout, in milliseconds. It is also how long a follower refuses to vote after a
+   * heartbeat, which leader leases rely on.
+   *
+   * A restarted replica honours that hold-off by not voting for this long after it starts. Restarting with a
+   * smaller value can therefore cut short a hold-off given under the larger one. If you use lease reads,
+   * disable them on all replicas (`clockDriftMaxRatio: null`) while you lower this value.
    */
   readonly electionTimeoutMinMs: number;
-  /** Exclusive. Each wait is drawn anew from min..max. */
+  /**
+   * The maximum election timeout in milliseconds, exclusive. Each timeout is chosen at random between the
+   * minimum and the maximum.
+   */
   readonly electionTimeoutMaxMs: number;
   readonly heartbeatIntervalMs: number;
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   /**
-   * By how much the clocks of two members may run apart, as a ratio: 0.1 says that while one counts 1,000 ms, no
-   * other counts fewer than 900 or more than 1,111. Only then may a leader read by its lease, without a round of
-   * heartbeats (dissertation 6.4.1); a clock outside the bound can make such a read stale. null: no leases.
+   * The maximum drift between the clocks of any two members, as a ratio. With 0.1, while one clock advances
+   * 1,000 ms, every other advances between 900 and 1,111 ms.
+   *
+   * Setting it allows the leader to serve reads under a lease, without a heartbeat round (dissertation
+   * 6.4.1). A clock that drifts more can make those reads stale. Null disables leases.
    */
   readonly clockDriftMaxRatio: number | null;
   /**
-   * 0 to 100. Below 100 this replica gives others a head start before it campaigns: up to a longest election
-   * timeout more at 0. The head start halves with each wait in which no leader appeared.
+   * The replica's priority in elections, from 0 to 100. Below 100, it waits longer before it campaigns, by up
+   * to `electionTimeoutMaxMs` at priority 0. The extra delay halves after each timeout in which no leader
+   * appeared.
    */
   readonly electionPriority: number;
-  /** An input later than its deadline by more than this is a clock anomaly; milliseconds. */
+  /**
+   * The threshold for clock anomalies, in milliseconds. An input that arrives this much later than the core's
+   * deadline counts as one.
+   */
   readonly clockGapMs: number;
-  /** Entry bytes of one AppendEntries (at least one entry always fits). */
+  /**
+   * The maximum bytes of entries in one AppendEntries message. A message can always hold at least one entry.
+   */
   readonly messageBytesMax: number;
-  /** AppendEntries under way to one peer. */
+  /** The maximum number of AppendEntries messages in flight to one peer. */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** Entries of one apply effect. */
+  /** The maximum number of entries passed to the state machine in one batch. */
   readonly applyEntriesMax: number;
-  /** Bytes of entries handed to the state machine at a time (at least one entry always fits). */
+  /**
+   * The maximum bytes of entries passed to the state machine in one batch. A batch can always hold at least
+   * one entry.
+   */
   readonly applyBytesMax: number;
-  /** Bytes appended by this leader and not yet committed; beyond it proposals are refused. */
+  /**
+   * The maximum bytes that the leader has appended but not yet committed. Beyond this, it refuses proposals.
+   */
   readonly uncommittedBytesMax: number;
   /**
-   * Bytes of entries that wait for the own disk; beyond it a leader refuses proposals, and a follower takes no
-   * entries. At least what one leader may have under way to it: `inflightBytesMax` and a message more.
+   * The maximum bytes of entries waiting to be written to the local disk. Beyond this, a leader refuses
+   * proposals and a follower stops accepting entries. It must cover what one leader can have in flight:
+   * `inflightBytesMax` plus `messageBytesMax`.
    */
   readonly diskBacklogBytesMax: number;
-  /** Bytes of recent entries held in memory; never fewer than what is not durable yet. */
+  /**
+   * The maximum bytes of recent entries cached in memory. Entries that are not durable yet are kept even
+   * beyond this limit.
+   */
   readonly cacheBytesMax: number;
-  /** Bytes of one chunk of a snapshot. */
+  /** The size of one snapshot chunk, in bytes. */
   readonly snapshotChunkBytes: number;
-  /** Chunks under way to one peer. */
+  /** The maximum number of snapshot chunks in flight to one peer. */
   readonly snapshotChunksInflightMax: number;
-  /** Bytes of snapshots that a leader sends per second, to all peers together; 0 for as fast as they go. */
+  /**
+   * The maximum rate at which a leader sends snapshot data to all peers combined, in bytes per second. 0
+   * means unlimited.
+   */
   readonly snapshotBytesPerSecondMax: number;
   /**
-   * Entries that are kept for a peer which receives an older snapshot, beyond what compaction would keep: then
-   * it need not begin anew. A transfer slower than that does begin anew.
+   * The maximum number of extra entries kept from compaction for a peer that is receiving an older snapshot,
+   * so that it can continue from the log afterwards. A transfer that falls further behind restarts with the
+   * latest snapshot.
    */
   readonly snapshotPinnedEntriesMax: number;
-  /** A new member that gets no further for this long is given up, and its change aborted; milliseconds. */
+  /**
+   * How long a new member may go without catch-up progress before its membership change is aborted, in
+   * milliseconds.
+   */
   readonly catchUpTimeoutMs: number;
-  /** `automatic`: a member that comes back emptied is replaced by itself; `approved`: an operator says when. */
+  /**
+   * How a member that restarts with a wiped disk is readmitted. With `automatic`, it replaces its old
+   * incarnation without intervention. With `approved`, an operator must request the replacement.
+   */
   readonly replacement: 'automatic' | 'approved';
 }
 
@@ -86,15 +119,21 @@ export const defaultRaftOptions: RaftOptions = {
   replacement: 'automatic',
 };
 
-/** The core's door of randomness: a uniform integer, `from` inclusive, `to` exclusive. */
+/**
+ * The core's source of randomness. `integer` returns a uniform integer between `from` (inclusive) and `to`
+ * (exclusive).
+ */
 export interface RandomSource {
   integer(from: number, to: number): number;
 }
 
-/** No transport is asked to carry more entries in one message than fit into this. */
+/**
+ * The upper limit for `messageBytesMax` and `snapshotChunkBytes`, so that no transport has to carry a larger
+ * payload.
+ */
 const MESSAGE_BYTES_LIMIT = 16 * 1024 * 1024;
 
-/** What is wrong with these options, one sentence each; empty when they are sound. */
+/** Validates the options. Returns one message per problem, or an empty list if they are valid. */
 export function raftOptionMistakes(options: RaftOptions): string[] {
   const mistakes: string[] = [];
   const unsound = new Set<keyof RaftOptions>();
@@ -102,9 +141,11 @@ export function raftOptionMistakes(options: RaftOptions): string[] {
     const value = options[name];
     if (Number.isSafeInteger(value) && (value as number) >= least) return;
     unsound.add(name);
-    mistakes.push(`${name} must be a whole number, at least ${least}; it is ${shown(value)}`);
+    mistakes.push(`${name} must be an integer of at least ${least}; it is ${shown(value)}`);
   };
-  /** What ties options together says nothing while one of them makes no sense by itself. */
+  /**
+   * Checks a constraint between options. The check is skipped if one of them is already invalid by itself.
+   */
   const together = (
     names: readonly (keyof RaftOptions)[],
     holds: () => boolean,
@@ -157,28 +198,28 @@ export function raftOptionMistakes(options: RaftOptions): string[] {
     () => inflightBytesMax >= messageBytesMax,
     () =>
       `inflightBytesMax (${inflightBytesMax}) must be at least messageBytesMax (${messageBytesMax}), ` +
-      'or no full message fits the window',
+      'or a full message would not fit in the flow-control window',
   );
   together(
     ['diskBacklogBytesMax', 'inflightBytesMax', 'messageBytesMax'],
     () => diskBacklogBytesMax >= inflightBytesMax + messageBytesMax,
     () =>
       `diskBacklogBytesMax (${diskBacklogBytesMax}) must be at least inflightBytesMax + messageBytesMax ` +
-      `(${inflightBytesMax + messageBytesMax}), or followers refuse what a leader's window lets through`,
+      `(${inflightBytesMax + messageBytesMax}), or followers would drop entries that the leader's flow control allows`,
   );
   together(
     ['electionTimeoutMaxMs', 'electionTimeoutMinMs'],
     () => electionTimeoutMaxMs > electionTimeoutMinMs,
     () =>
-      `electionTimeoutMaxMs (${electionTimeoutMaxMs}) must be above electionTimeoutMinMs ` +
-      `(${electionTimeoutMinMs}), or votes split again and again`,
+      `electionTimeoutMaxMs (${electionTimeoutMaxMs}) must be greater than electionTimeoutMinMs ` +
+      `(${electionTimeoutMinMs}), or elections would repeatedly end in split votes`,
   );
   together(
     ['heartbeatIntervalMs', 'electionTimeoutMinMs'],
     () => heartbeatIntervalMs * 2 <= electionTimeoutMinMs,
     () =>
       `heartbeatIntervalMs (${heartbeatIntervalMs}) must be at most half of electionTimeoutMinMs ` +
-      `(${electionTimeoutMinMs}), or followers campaign against a leader that is well`,
+      `(${electionTimeoutMinMs}), or followers would campaign against a healthy leader`,
   );
   return mistakes;
 }
@@ -186,11 +227,11 @@ export function raftOptionMistakes(options: RaftOptions): string[] {
 function leaseMistakes({ clockDriftMaxRatio: ratio, checkQuorum }: RaftOptions): string[] {
   if (ratio === null) return [];
   if (typeof ratio !== 'number' || !(ratio >= 0 && ratio < 1)) {
-    return [`clockDriftMaxRatio must be null, or from 0 to below 1; it is ${shown(ratio)}`];
+    return [`clockDriftMaxRatio must be null, or at least 0 and less than 1; it is ${shown(ratio)}`];
   }
   return checkQuorum
     ? []
     : [
-        'clockDriftMaxRatio allows reads by a lease, which stands on what checkQuorum makes followers promise',
+        'clockDriftMaxRatio requires checkQuorum: lease reads are safe only if followers refuse to vote while they have a leader',
       ];
 }

@@ -64,42 +64,45 @@ export type { MembershipResult } from './membership/active-change.ts';
 export type { RaftStart } from './start.ts';
 
 /**
- * The face of the core: a deterministic state machine with inputs and effects, and no other way in or out.
+ * The interface of the Raft core: a deterministic state machine that takes inputs, produces effects, and
+ * performs no I/O.
  *
- * Every input carries `now`, in milliseconds of a monotonic clock, read after the input arrived. After
- * any number of inputs drain `takeEffects()`, do what they say, and see that `tick` is called at
- * `deadline`. Inputs that come late, early or twice are no-ops. Whatever a peer sends is acted upon or
- * dropped, counted and shown as an event. The one error thrown is `InvariantViolation`: the replica must
- * then stop, and its state be used no more.
+ * Every input takes `now`, a monotonic time in milliseconds that was read after the input arrived. After any
+ * number of inputs, call `takeEffects()`, perform the effects, and arrange to call `tick` at `deadline`.
+ *
+ * Late, early and duplicate inputs are no-ops. Every message from a peer is either handled, or dropped and
+ * reported as an event. The only error that an input throws is `InvariantViolation`; the replica must then
+ * stop, and its state must not be used again.
  */
 export class Raft {
   readonly #context: Context;
 
   /**
-   * @throws RangeError when the options make no sense; it lists all mistakes.
-   * @throws InvariantViolation when the recovered log cannot be a log.
+   * @throws RangeError if the options are invalid. The message lists every problem.
+   * @throws InvariantViolation if the recovered log is inconsistent.
    */
   constructor(start: RaftStart, random: RandomSource) {
     this.#context = { state: initialState(start, random), random, effects: [] };
-    // A crash came after a snapshot had been stored, and before the log began after it.
+    // The replica crashed after storing a snapshot but before recording the new compaction point, so record
+    // it now.
     if (this.state.log.floorIndex > start.recovered.floor.index) issueFloor(this.#context);
     this.#campaignIfAlone();
   }
 
-  /** Live, for looking at: never change it. */
+  /** The core's live state, for inspection only. Do not modify it. */
   get state(): RaftState {
     return this.#context.state;
   }
 
-  /** When `tick` is due next, on the clock of the inputs; null when never. */
+  /** The time at which `tick` is next due, on the same clock as `now`, or null if no timer is set. */
   get deadline(): number | null {
     const due = earliest(this.state.timers);
     return due === null ? null : due - this.state.clockOffsetMs;
   }
 
   /**
-   * What is to be done since the last call. One write, with everything that changed, and one more wherever the
-   * log's floor moved.
+   * Returns the effects produced since the last call. Changes to the log and hard state are batched into one
+   * write, which is split if it is large. Each move of the compaction point adds another write.
    */
   takeEffects(): Effect[] {
     const { state } = this.#context;
@@ -122,8 +125,8 @@ export class Raft {
   }
 
   /**
-   * Entries `from` .. `to` inclusive if all of them are cached, else null. Until it is applied, the range of
-   * an apply effect is either all cached or all durable.
+   * Returns the entries `from` to `to` inclusive, or null unless all of them are cached. Until it has been
+   * applied, the range of an apply effect is entirely cached or entirely durable.
    */
   cachedEntries(from: Index, to: Index): Entry[] | null {
     return cachedRange(this.state.log, from, to);
@@ -131,17 +134,19 @@ export class Raft {
 
   receive(now: number, envelope: Envelope): void {
     const { kind } = envelope.message;
-    // Somebody who was away does not know that this replica leads.
+    // Wake a quiescent group for a peer that is looking for a leader: it was disconnected, and needs a
+    // heartbeat to find one.
     const campaigns = kind === 'RequestPreVote' || kind === 'RequestVote';
     const seeksLeader = kind === 'JoinRequest' || (campaigns && this.state.role === 'leader');
     if (seeksLeader ? this.#beginAwake(now) : this.#begin(now)) receive(this.#context, envelope);
   }
 
   /**
-   * Begins a change of the membership. What it waits for, and how it ends, is told by the events
-   * `membership-progress` and `membership-ended`.
+   * Starts a membership change. The `membership-progress` and `membership-ended` events report its progress
+   * and outcome.
    *
-   * @param expected - the id of the configuration that the change was made for; null for whatever it is.
+   * @param expected - The id of the configuration that the change is based on, or null to accept any
+   *   configuration.
    */
   proposeMembership(
     now: number,
@@ -153,26 +158,32 @@ export class Raft {
     return proposeMembership(this.#context, change, expected, automatic);
   }
 
-  /** Gives up the change under way; it ends as `aborted`. */
+  /** Aborts the membership change in progress, which then ends with the outcome `aborted`. */
   abortMembership(now: number): MembershipResult {
     if (!this.#begin(now)) return notLeading;
     return abortMembership(this.#context);
   }
 
-  /** The configuration in force after the entry at `index`, which must not lie below the log's floor. */
+  /**
+   * Returns the configuration in effect after the entry at `index`, which must not be below the compaction
+   * point.
+   */
   configurationAt(index: Index): Configuration {
     return configurationAt(this.state, index);
   }
 
-  /** null below the log's floor and beyond its end. */
+  /**
+   * Returns the term of the entry at `index`, or null if the index is below the compaction point or beyond
+   * the end of the log.
+   */
   termAt(index: Index): Term | null {
     return termAt(this.state.log, index);
   }
 
   /**
-   * Appends all or none; the leader replicates them at the next drain.
+   * Appends all of the proposals or none. The leader replicates them in the next `takeEffects()` call.
    *
-   * @param handedBy - the member whose callers they are of.
+   * @param forwardedBy - The member that forwarded the proposals, or null if they were made locally.
    */
   propose(now: number, proposals: readonly Proposal[], handedBy: MemberId | null = null): ProposeResult {
     if (!this.#begin(now)) return { accepted: false, reason: 'not-leader' };
@@ -183,58 +194,62 @@ export class Raft {
   }
 
   /**
-   * Asks for the right to read what is current; the answer is a `read-granted` effect, on any replica, once a leader
-   * is found and proves that it leads. Many reads may share one id.
+   * Starts a linearizable read, on any replica. A `read-granted` effect follows once a leader is known and
+   * has confirmed its leadership. Many client reads may share the returned id.
    *
-   * @param lease - a leader with a lease may do without that proof.
+   * @param lease - Whether a leader with a valid lease may skip the confirming heartbeat round.
    */
   requestRead(now: number, lease: boolean): RequestId | null {
     return this.#begin(now) ? requestRead(this.#context, lease) : null;
   }
 
-  /** Nobody waits for this read any more. */
+  /** Cancels a pending read whose result is no longer needed. */
   cancelRead(now: number, readId: RequestId): void {
     if (this.#begin(now)) cancelRead(this.state, readId);
   }
 
   /**
-   * By how many milliseconds, at most, what is applied here lags behind what anybody was told is committed; null
-   * when no bound can be proven.
+   * Returns an upper bound, in milliseconds, on how far the locally applied state lags behind the entries
+   * reported as committed anywhere in the cluster. Returns null if no bound can be proven.
    */
   staleness(now: number): number | null {
     return this.#begin(now) ? stalenessMs(this.state) : null;
   }
 
   /**
-   * Begins to hand over leadership; the events `leadership-transfer-ended` and `leader-changed` tell how it ends, within one
-   * longest election timeout.
+   * Starts a leadership transfer, which ends within `electionTimeoutMaxMs`. The `leadership-transfer-ended`
+   * and `leader-changed` events report the outcome.
    *
-   * @param to - null for the fittest.
+   * @param to - The target, or null to choose the most up-to-date voter that is in contact.
    */
   transferLeadership(now: number, to: NodeId | null): TransferResult {
     if (this.#beginAwake(now)) return transferLeadership(this.#context, to);
     return { accepted: false, reason: 'not-leader', why: 'this replica has stopped' };
   }
 
-  /** Leads no more, and lets others go first in the election that follows. */
+  /** Steps down as leader, and delays this replica's next campaign so that another replica is elected. */
   stepDown(now: number): StepDownResult {
     return this.#beginAwake(now) ? stepDown(this.#context) : { accepted: false, reason: 'not-leader' };
   }
 
-  /** A write, or a command being applied, waits for too long. A leader hands over, if it can. */
+  /**
+   * Reports that a storage write or a state machine command is taking too long. A leader transfers leadership
+   * if it can.
+   */
   stalled(now: number, what: Stalled): void {
     if (this.#begin(now)) onStalled(this.#context, what);
   }
 
-  /** It goes on. */
+  /** Reports that the stalled storage or state machine is making progress again. */
   answered(now: number, what: Stalled): void {
     if (this.#begin(now)) onAnswered(this.#context, what);
   }
 
   /**
-   * The disk has less room than is kept in reserve.
+   * Reports that the free disk space has fallen below the reserve.
    *
-   * @param spareBytes - of entries that may be written until it has space again, if a new leader needs that.
+   * @param spareBytes - The bytes of entries that may still be written until space is freed, for example to
+   *   commit a new leader's no-op.
    */
   diskNearlyFull(now: number, spareBytes: number): void {
     if (this.#begin(now)) onDiskNearlyFull(this.#context, spareBytes);
@@ -244,15 +259,16 @@ export class Raft {
     if (this.#begin(now)) onDiskHasSpace(this.#context);
   }
 
-  /** Write `writeId` is durable, and with it all before it. */
+  /** Reports that write `writeId` and all earlier writes are durable. */
   persisted(now: number, writeId: RequestId): void {
     if (!this.#begin(now) || !markPersisted(this.state, writeId)) return;
     if (this.state.role === 'leader') advanceCommit(this.#context);
   }
 
   /**
-   * A write failed, and so did all later ones: what is on disk is unknown. A leader steps down, and the
-   * core falls silent for good: the embedder reopens the storage and makes a new core.
+   * Reports that a write failed, along with all later ones, so the state of the disk is unknown. A leader
+   * steps down, and the core ignores all further input. The embedder must reopen the storage and create a new
+   * core.
    */
   writeFailed(now: number): void {
     if (!this.#begin(now)) return;
@@ -263,95 +279,116 @@ export class Raft {
     this.#context.effects = this.#context.effects.filter(({ kind }) => kind === 'event');
   }
 
-  /** The entries a load effect asked for, or the first of them; null when they could not be read. */
+  /**
+   * Delivers the entries that a load effect requested, or a prefix of them. Pass null if they could not be
+   * read.
+   */
   loaded(now: number, loadId: RequestId, entries: readonly Entry[] | null): void {
     if (this.#begin(now)) onLoaded(this.#context, loadId, entries);
   }
 
-  /** The state machine finished every entry up to `index`. */
+  /** Reports that the state machine has applied every entry up to `index`. */
   applied(now: number, index: Index): void {
     if (this.#begin(now)) onApplied(this.#context, index);
   }
 
   /**
-   * The embedder stored a snapshot of its own state machine, complete and durable. The log may be forgotten
-   * below `keepFrom`.
+   * Reports that the embedder has durably stored a complete snapshot of the local state machine. Entries
+   * below `keepFrom` may be compacted.
    *
-   * @throws InvariantViolation when it holds what is not committed, or not what the log holds.
+   * @throws InvariantViolation if the snapshot covers uncommitted entries or does not match the log.
    */
   snapshotTaken(now: number, meta: SnapshotMeta, keepFrom: Index): void {
     if (this.#begin(now)) snapshotTaken(this.#context, meta, keepFrom);
   }
 
-  /** The bytes that a load-snapshot effect asked for; null when they could not be read. */
+  /** Delivers the bytes that a load-snapshot effect requested. Pass null if they could not be read. */
   snapshotLoaded(now: number, loadId: RequestId, data: Uint8Array | null): void {
     if (this.#begin(now)) onSnapshotLoaded(this.#context, loadId, data);
   }
 
-  /** Everything of the transfer before `offset` is written, and its next chunk may come. */
+  /**
+   * Reports that the incoming snapshot is written up to `offset`, and that the storage is ready for the next
+   * chunk.
+   */
   snapshotWritten(now: number, transferId: RequestId, offset: number): void {
     if (this.#begin(now)) onSnapshotWritten(this.#context, transferId, offset);
   }
 
-  /** The received snapshot is complete, verified and durable. */
+  /** Reports that the incoming snapshot is complete, verified and durable. */
   snapshotStored(now: number, transferId: RequestId): void {
     if (this.#begin(now)) onSnapshotStored(this.#context, transferId);
   }
 
-  /** What was received is not what it was said to be; nothing of it is kept. */
+  /** Reports that the incoming snapshot failed verification and was discarded. */
   snapshotFailed(now: number, transferId: RequestId): void {
     if (this.#begin(now)) onSnapshotFailed(this.#context, transferId);
   }
 
-  /** The state machine holds what the snapshot up to `index` holds. */
+  /** Reports that the state machine has been restored from the snapshot at `index`. */
   restored(now: number, index: Index): void {
     if (this.#begin(now)) onRestored(this.#context, index);
   }
 
-  /** The storage holds the whole log again, as `recovered` says: peers gave back what was missing in its middle. */
+  /**
+   * Reports that peers supplied the entries missing from the middle of the log. `recovered` describes the
+   * repaired log.
+   */
   repaired(now: number, recovered: RaftStart['recovered']): void {
     if (this.#begin(now)) onRepaired(this.#context, recovered);
   }
 
-  /** Nobody can give it back: the leader's log takes the place of what is missing, and of all that follows. */
+  /**
+   * Reports that no peer can supply the missing entries. They and all later entries will be replicated from
+   * the leader instead.
+   */
   repairAbandoned(now: number): void {
     if (this.#begin(now)) abandonRepair(this.#context);
   }
 
   /**
-   * The wall clock went ahead of the clock of `now` by so many milliseconds (back, if less than 0) since they were last
-   * compared. Compare them each time before the core is asked for anything: a machine that slept is seen by nothing else.
+   * Reports that the wall clock has advanced `byMs` more than the monotonic clock since they were last
+   * compared; a negative value means less. Compare the clocks before every request to the core, because that
+   * is the only way to detect that the machine was suspended.
    */
   clocksParted(now: number, byMs: number): void {
     if (this.#begin(now)) onClocksParted(this.#context, byMs);
   }
 
-  /** Leader of an idle group: all others rest, so it may be silent (rest.ts). */
+  /**
+   * Makes the leader of an idle group stop sending heartbeats. Call it once its followers are quiescent
+   * (rest.ts).
+   */
   rest(now: number): void {
     if (this.#begin(now)) rest(this.state);
   }
 
-  /** @returns whether it rests now, and waits for no heartbeats of that leader. */
+  /**
+   * Makes a follower stop expecting heartbeats, if it follows `leader` and has the same idle state.
+   *
+   * @returns Whether the follower is now quiescent.
+   */
   restUnder(now: number, leader: NodeId, still: Stillness): boolean {
     return this.#begin(now) && restUnder(this.state, leader, still);
   }
 
   /**
-   * Nobody vouches for the others any more.
+   * Ends quiescence because host heartbeats no longer confirm that the other replicas are alive and idle.
    *
-   * @param unheardMs - for how long nobody has.
+   * @param noContactMs - The time since the last such confirmation.
    */
   wake(now: number, unheardMs: number): void {
     if (this.#begin(now)) wake(this.#context, unheardMs);
   }
 
-  /** Time passed. Before `deadline` it is a no-op. */
+  /** Runs the timers that are due. Before `deadline` it is a no-op. */
   tick(now: number): void {
     if (!this.#begin(now)) return;
     const { timers, clockOffsetMs } = this.state;
-    // Compared as `deadline` shows it, so that rounding cannot make a deadline that is never reached.
+    // Use the same arithmetic as `deadline`, so that rounding cannot produce a deadline at which no timer
+    // fires.
     const due = (timer: number | null): boolean => timer !== null && timer - clockOffsetMs <= now;
-    // The drain that follows sends what may go now.
+    // The next `takeEffects()` call sends the snapshot chunks that the rate limit now allows.
     if (due(timers.snapshotTransfer)) timers.snapshotTransfer = null;
     if (due(timers.quorum)) onQuorumTimeout(this.#context);
     if (due(timers.leadershipTransfer)) endLeadershipTransfer(this.#context, 'timed-out');
@@ -367,9 +404,9 @@ export class Raft {
   }
 
   /**
-   * Founds a cluster on this empty replica: entry 1, of term 1, is its configuration.
+   * Bootstraps a cluster on this empty replica by appending its configuration as entry 1, in term 1.
    *
-   * @throws InvariantViolation when it is not empty, or not one of the voters.
+   * @throws InvariantViolation if the replica is not empty or is not one of the voters.
    */
   bootstrap(now: number, clusterId: ClusterId, configuration: Configuration): void {
     if (!this.#begin(now)) return;
@@ -378,22 +415,25 @@ export class Raft {
   }
 
   /**
-   * The cluster id this empty replica durably adopted. Until then it hears nobody.
+   * Sets the cluster id that this empty replica has durably adopted. Until then, the core drops all messages.
    *
-   * @throws InvariantViolation when it belongs to another cluster.
+   * @throws InvariantViolation if the replica belongs to another cluster.
    */
   adoptCluster(now: number, clusterId: ClusterId): void {
     if (this.#begin(now)) joinCluster(this.state, clusterId);
   }
 
-  /** For what depends on who is there. */
+  /**
+   * Like `#begin`, but also ends quiescence. Used for inputs that need current knowledge of which peers are
+   * reachable.
+   */
   #beginAwake(now: number): boolean {
     if (!this.#begin(now)) return false;
     wake(this.#context, 0);
     return true;
   }
 
-  /** False when the core is silent for good. */
+  /** Advances the time for a new input. Returns false if the core has stopped after a failed write. */
   #begin(now: number): boolean {
     if (this.state.failed) return false;
     advanceTime(this.#context, now);

@@ -26,7 +26,7 @@ import { handleInstallSnapshot, refuseStaleSnapshot } from './replication/snapsh
 import { handleInstallSnapshotResponse } from './replication/snapshot-transfer.ts';
 import { bootWentBack, tellBootWentBack } from './replication/went-back.ts';
 
-/** Whatever a peer sends is refused here, with its reason, or handed to whoever knows what it means. */
+/** Validates a message from a peer, and either drops it with a reason or passes it to its handler. */
 export function receive(context: Context, envelope: Envelope): void {
   const { state } = context;
   const { from, message } = envelope;
@@ -48,8 +48,9 @@ export function receive(context: Context, envelope: Envelope): void {
 }
 
 /**
- * Pre-votes are about a term that nobody is in yet, so the term rule is not for them; and a request for
- * votes is first measured against what was promised.
+ * Passes a message to its handler, applying the term rule (paper 5.1) first, with two exceptions. Pre-votes
+ * refer to a term that has not started, so they skip the rule. A vote request is checked against the vote
+ * hold-off before its term is adopted.
  */
 function dispatch(context: Context, from: ReplicaId, message: RaftMessage): void {
   switch (message.kind) {
@@ -95,7 +96,10 @@ function dispatch(context: Context, from: ReplicaId, message: RaftMessage): void
   }
 }
 
-/** Paper 5.1: whoever sees a later term follows in it. False when the message is of an older term. */
+/**
+ * Applies the term rule (paper 5.1): a replica that sees a higher term becomes a follower in it. Returns
+ * false if the message's term is stale.
+ */
 function termRule(context: Context, from: ReplicaId, message: RaftMessage): boolean {
   if (isStale(context, from, message)) return false;
   if (message.term > context.state.hardState.term) {
@@ -104,7 +108,10 @@ function termRule(context: Context, from: ReplicaId, message: RaftMessage): bool
   return true;
 }
 
-/** Whoever asks out of an older term is told the present one; late answers help nobody. */
+/**
+ * Returns whether the message has a stale term. Stale vote requests and leader messages are answered with the
+ * current term, so that their sender catches up. Other stale messages are dropped.
+ */
 function isStale(context: Context, from: ReplicaId, message: RaftMessage): boolean {
   const { term } = context.state.hardState;
   if (message.term >= term) return false;

@@ -10,22 +10,31 @@ import type { Progress } from './replication/progress.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * An idle group may fall silent: its leader sends no heartbeats, and the others wait for none. It takes somebody outside who vouches for as long
- * that the leader's process is there and still rests, and tells the leader the same of all others (host/silence.ts).
+ * An idle group can quiesce: the leader stops sending heartbeats, and the followers stop their election
+ * timers. In the meantime the host confirms to the followers that the leader's process is alive and still
+ * quiescent, and confirms the same about the followers to the leader (host/silence.ts).
  *
- * No safety hangs on that. Who rests votes for nobody, as if it heard heartbeats all the time. A leader at rest lets its lease run out,
- * and proves itself by a round before it grants the next read, as always. Whatever there is to do ends the rest: the drain looks at the
- * state, and not at who changed it. Where something depends on who is there, it is ended before: what a leader at rest knows of that is old.
+ * Safety does not depend on those confirmations:
  *
- * Whatever is waited for waits on: time at rest does not count (time.ts).
+ * - A quiescent follower refuses to vote, as if it were receiving heartbeats continuously.
+ * - A quiescent leader lets its lease expire, and then needs a heartbeat round before it grants a read, as
+ *   usual.
+ *
+ * Any new work ends quiescence, because `takeEffects()` checks the state itself instead of relying on each
+ * input to wake the group. Inputs that depend on which peers are reachable wake the group first, since a
+ * quiescent leader's contact information is out of date. Time spent quiescent does not count towards timeouts
+ * (time.ts).
+ *
+ * This type is the log position at which a replica is idle. Replicas quiesce together only at the same
+ * position.
  */
 export interface Stillness {
   readonly term: Term;
-  /** The last entry: committed, durable and applied. */
+  /** The index of the last log entry, which is committed, durable and applied. */
   readonly index: Index;
 }
 
-/** null: there is something to do, or nobody leads. */
+/** Returns the position at which the replica is idle, or null if it has work to do or knows no leader. */
 export function stillness(state: RaftState): Stillness | null {
   const { log, commitIndex, appliedIndex, durable, hardState, role } = state;
   const { lastIndex: index } = log;
@@ -48,8 +57,9 @@ export function isSameStillness(one: Stillness | null | undefined, other: Stilln
 }
 
 /**
- * Nobody proves how fresh the state is while a group rests, and for some heartbeats after that. Yet somebody vouched a moment ago that
- * there was nothing new.
+ * Returns whether freshness proofs are lacking only because of quiescence. None are produced while a group is
+ * quiescent, or for a few heartbeats after it wakes, although the host confirmed until recently that the
+ * group was idle.
  */
 export function isUnproven({ rests, wokeAt, now, freshness, options }: RaftState): boolean {
   if (rests || wokeAt === null) return rests;
@@ -63,10 +73,11 @@ function leadsInPeace(state: RaftState): boolean {
   const isBusy =
     change !== null ||
     leadershipTransfer !== null ||
-    // They are told so, and forgotten, with the heartbeats.
+    // Heartbeats are needed to notify removed peers and then stop tracking them.
     state.progress.some(({ departing }) => departing !== null) ||
     isJoint(configuration) ||
-    // One that lost its disk is to take the place of its predecessor, as soon as that was silent for long (newcomers.ts).
+    // A member whose disk was wiped is waiting to replace its old incarnation, once that has been silent long
+    // enough (newcomers.ts).
     configuration.learners.some(({ id }) => membersNamed(configuration, id).length > 1) ||
     newcomers.some(({ isSilent, member }) => !isSilent && !isMember(configuration, member));
   if (isBusy) return false;
@@ -80,13 +91,19 @@ function leadsInPeace(state: RaftState): boolean {
   );
 }
 
-/** Leader: whom it hears. Whoever is away when a group falls silent campaigns once it is back, and that wakes the leader. */
+/**
+ * Returns the peers that are in recent contact with the leader. A peer that is unreachable when the group
+ * quiesces campaigns when it returns, which wakes the leader.
+ */
 export function presentMembers(state: RaftState): Progress[] {
   const since = state.now - state.options.electionTimeoutMinMs;
   return state.progress.filter(({ contactAt }) => contactAt !== null && contactAt > since);
 }
 
-/** Leader: all others that are there rest. */
+/**
+ * Stops the heartbeat, quorum and election timers if the replica is idle. A leader calls this once all
+ * reachable peers are quiescent.
+ */
 export function rest(state: RaftState): void {
   if (state.rests || stillness(state) === null) return;
   state.rests = true;
@@ -95,7 +112,11 @@ export function rest(state: RaftState): void {
   state.timers.election = null;
 }
 
-/** @returns whether it rests now: it follows that leader, and sees things as it does. */
+/**
+ * Makes a follower quiescent if it follows `leader` and is idle at the same log position.
+ *
+ * @returns Whether the follower is now quiescent.
+ */
 export function restUnder(state: RaftState, leader: NodeId, still: Stillness): boolean {
   const isSame = state.role === 'follower' && state.leader?.id === leader;
   if (!isSame || !isSameStillness(stillness(state), still)) return false;
@@ -103,15 +124,16 @@ export function restUnder(state: RaftState, leader: NodeId, still: Stillness): b
   return true;
 }
 
-/** Once per drain. */
+/** Wakes a quiescent replica that has work to do. Runs in every `takeEffects()` call. */
 export function endRestWhenBusy(context: Context): void {
   if (context.state.rests && stillness(context.state) === null) wake(context, 0);
 }
 
 /**
- * The others were vouched for meanwhile, so nobody was silent.
+ * Ends quiescence and restarts the timers. The host was confirming that the other replicas are alive, so the
+ * quiescent period does not count as lost contact.
  *
- * @param unheardMs - but for so long.
+ * @param noContactMs - The time since the last confirmation, which does count as lost contact.
  */
 export function wake(context: Context, unheardMs: number): void {
   const { state } = context;
@@ -126,9 +148,11 @@ export function wake(context: Context, unheardMs: number): void {
   }
   armElectionTimer(context);
   if (state.leader === null) return;
-  // Never back: its last heartbeat may have come later, and was answered with a promise.
+  // Never move this time backwards: the follower may have given a vote hold-off in response to a later
+  // heartbeat.
   state.leaderHeardAt = Math.max(state.leaderHeardAt ?? Number.NEGATIVE_INFINITY, now - unheardMs);
-  // The others notice no later than a heartbeat after this one, and refuse whoever asks before.
+  // Wait at least one heartbeat interval. The other followers wake within that time, and refuse to vote until
+  // they have.
   const soonest = now + options.heartbeatIntervalMs;
   if (timers.election !== null)
     timers.election = Math.max(soonest, timers.election - (now - state.leaderHeardAt));

@@ -16,7 +16,7 @@ import { noPacing } from './replication/state.ts';
 import type { RaftState } from './state.ts';
 import { noTimers } from './timers.ts';
 
-/** What a core starts from. */
+/** The identity, options and recovered state from which a core is created. */
 export interface RaftStart {
   readonly self: ReplicaId;
   readonly group: GroupId;
@@ -33,24 +33,28 @@ export interface RaftStart {
     readonly lastIndex: Index;
     readonly runs: readonly TermRun[];
     readonly configurations: readonly ConfigurationEntry[];
-    /** Of a log that the disk lost a part of: the above tells of what lies before it. Absent or null: whole. */
+    /**
+     * The damage found in the log, or null or absent if it is intact. If it is damaged, the other fields
+     * describe only the prefix before the first missing entry.
+     */
     readonly damage?: FoundDamage | null;
   };
   /**
-   * The latest durable snapshot. When it is ahead of the log, or the log holds another term at its index, the
-   * log is replaced by it: a crash came between the two.
+   * The latest durable snapshot. It replaces the log if it is ahead of the log or has a different term at its
+   * index, which happens after a crash between storing the snapshot and updating the log.
    */
   readonly snapshot: SnapshotMeta | null;
   /**
-   * What the state machine holds, restored from the snapshot where it was behind it; 0 for nothing. It may lie
-   * beyond the log's end, if it went on running while the storage was reopened.
+   * The last index applied to the state machine, or 0 if there is none. The state machine must already have
+   * been restored if it was behind the snapshot. The index can be beyond the end of the log if the state
+   * machine kept running while the storage was reopened.
    */
   readonly appliedIndex: Index;
 }
 
 /**
- * The state after opening. Everything recovered is durable; nothing is known to be committed but what a
- * snapshot covers and what the running state machine has applied.
+ * Builds the state of a newly started core. All recovered state is durable. Only the entries that a snapshot
+ * covers or that the state machine has applied are known to be committed.
  */
 export function initialState(start: RaftStart, random: RandomSource): RaftState {
   const { self, group, clusterId, options, now, snapshot, appliedIndex } = start;
@@ -107,7 +111,7 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     silentUntil: now,
     headStartMs: fullHeadStartMs(options),
     lostEntries: hardState.missing !== undefined,
-    // A snapshot that takes the log's place takes that of its holes too.
+    // If a snapshot has replaced the log, the log's holes no longer need repair.
     repairing: recovered === start.recovered && (recovered.damage?.holes.length ?? 0) > 0,
     endAsked: null,
     leaderHeardAt: null,
@@ -137,7 +141,8 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     drops: {},
     failed: false,
   };
-  // Every configuration but the latest is committed, as the next is appended only then; and so is the one that founded it all.
+  // Every configuration except the latest is committed, because a leader appends the next one only after
+  // that. The bootstrap configuration also counts as committed.
   state.wasMember = state.configurations.some(({ index, configuration }, position, { length }) => {
     const isCommitted = index <= appliedIndex || index <= 1 || position < length - 1;
     return isCommitted && hasPlaceIn(configuration, self);
@@ -147,7 +152,10 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
   return state;
 }
 
-/** With what is found to be missing, which must be durable before anything is written over. */
+/**
+ * Adds the position of any lost entries to the hard state. It must be durable before the damaged log is
+ * overwritten.
+ */
 function hardStateAtStart(found: RaftStart['recovered'], hardState: HardState): HardState {
   const missing = missingAtStart(found.hardState, found.damage ?? null);
   if (missing === null || missing === found.hardState.missing) return hardState;
@@ -155,21 +163,25 @@ function hardStateAtStart(found: RaftStart['recovered'], hardState: HardState): 
 }
 
 /**
- * The previous run may have told a leader, just before it ended, that it votes for nobody else for one
- * election timeout (dissertation 6.4.1, and CheckQuorum). That is not on disk, so it is kept by saying
- * nothing for as long. In term 0 no leader was ever answered, since an answer needs a durable term; and
- * who decides alone has nobody to deceive.
+ * Returns whether the replica may have given a leader a vote hold-off just before it restarted (dissertation
+ * 6.4.1, and CheckQuorum). Hold-offs are not persisted, so the replica honours a possible one by neither
+ * voting nor campaigning for `electionTimeoutMinMs` after it starts.
+ *
+ * There are two exceptions. A replica in term 0 has never responded to a leader, because a response requires
+ * a durable term. A replica that can lead alone has no other leader relying on it.
  */
 function mayHavePromised(state: RaftState): boolean {
   return state.hardState.term > 0 && !decidesAlone(state);
 }
 
 /**
- * The log after a snapshot that it does not hold is the snapshot alone. That loses nothing: what the snapshot
- * covers is committed, and whatever the log holds beyond it follows on other entries than the committed ones,
- * or is nothing at all. The snapshot's term may even be one that the hard state never reached (its last
- * entries were committed by others, and applied here before they were durable); then nothing was said here
- * in that term, so to be in it without a vote takes nothing back.
+ * Replaces the recovered log with the snapshot if the log does not contain the snapshot's last entry. This
+ * loses no committed entry: the snapshot covers only committed entries, so any log entries beyond it follow a
+ * conflicting prefix and cannot be committed.
+ *
+ * The snapshot's term can be higher than the stored term, if its last entries were committed by other
+ * replicas and applied here before they were durable. This replica then cannot have voted or acknowledged
+ * anything in that term, so it is safe to enter the term with no vote.
  */
 export function reconcile(
   recovered: RaftStart['recovered'],
@@ -195,14 +207,16 @@ function recoveredTermAt({ floor, lastIndex, runs }: RaftStart['recovered'], ind
 }
 
 /**
- * A floor is written only after its snapshot is durable, and a snapshot is replaced only by a later one. A state
- * machine behind its snapshot would be given the entries after it, and never those before.
+ * Checks that the snapshot reaches the compaction point, and that the state machine has reached the snapshot.
+ * The first must hold because a compaction point is written only after its snapshot is durable, and a
+ * snapshot is only replaced by a later one. Without the second, the state machine would skip the entries that
+ * the snapshot covers.
  */
 function checkSnapshot({ recovered: { floor }, snapshot, appliedIndex }: RaftStart): void {
   const index = snapshot?.index ?? 0;
   if (appliedIndex < index) {
     throw new InvariantViolation(
-      `the state machine holds the entries up to ${appliedIndex}, and was not restored from the snapshot of ${index}`,
+      `the state machine has applied entries only up to ${appliedIndex}, and was not restored from the snapshot at ${index}`,
     );
   }
   if (index >= floor.index && (index > floor.index || (snapshot?.term ?? 0) === floor.term)) return;
@@ -212,12 +226,15 @@ function checkSnapshot({ recovered: { floor }, snapshot, appliedIndex }: RaftSta
   );
 }
 
-/** The storage asserted these when it wrote them; a core that started from anything else could do harm. */
+/**
+ * Checks that the recovered log is consistent. The storage asserted the same conditions when writing, and
+ * starting from a log that violates them would be unsafe.
+ */
 function checkRecovered({ hardState, floor, lastIndex, runs, configurations }: RaftStart['recovered']): void {
   const refuse = (what: string): never => {
-    throw new InvariantViolation(`the recovered log cannot be right: ${what}`);
+    throw new InvariantViolation(`the recovered log is inconsistent: ${what}`);
   };
-  if (lastIndex < floor.index) refuse(`it ends at ${lastIndex}, below its floor ${floor.index}`);
+  if (lastIndex < floor.index) refuse(`it ends at ${lastIndex}, below its compaction point ${floor.index}`);
   let term = floor.term;
   let index = floor.index;
   for (const [position, run] of runs.entries()) {
@@ -228,13 +245,17 @@ function checkRecovered({ hardState, floor, lastIndex, runs, configurations }: R
     }
     ({ term, firstIndex: index } = run);
   }
-  if (index > lastIndex) refuse(`a run begins at ${index}, beyond the end ${lastIndex}`);
-  if (runs.length === 0 && lastIndex > floor.index) refuse(`no terms for its entries up to ${lastIndex}`);
-  if (term > hardState.term) refuse(`an entry of term ${term}, but the saved term is ${hardState.term}`);
+  if (index > lastIndex) refuse(`a term run begins at ${index}, beyond the last index ${lastIndex}`);
+  if (runs.length === 0 && lastIndex > floor.index)
+    refuse(`it has entries up to ${lastIndex} but no terms for them`);
+  if (term > hardState.term)
+    refuse(`it has an entry of term ${term}, but the stored term is ${hardState.term}`);
   let previous = floor.index;
   for (const entry of configurations) {
     if (entry.index <= previous || entry.index > lastIndex) {
-      refuse(`a configuration at ${entry.index}, after ${previous} in a log that ends at ${lastIndex}`);
+      refuse(
+        `the configuration at ${entry.index} is not after ${previous} and within the log, which ends at ${lastIndex}`,
+      );
     }
     previous = entry.index;
   }

@@ -12,135 +12,190 @@ import type { Progress } from './replication/progress.ts';
 import type { KnownBoot, ReceivingSnapshot, SnapshotPacing } from './replication/state.ts';
 import type { Timers } from './timers.ts';
 
-/** The whole of one core: plain data, so it can be cloned, hashed, printed and explored. */
+/**
+ * The complete state of one Raft core. It is plain data, so it can be cloned, hashed, printed and
+ * model-checked.
+ */
 export interface RaftState {
   readonly self: ReplicaId;
   readonly group: GroupId;
   clusterId: ClusterId | null;
   readonly options: RaftOptions;
 
-  /** The core's time: the embedder's `now` plus `clockOffsetMs`. It never goes back; milliseconds. */
+  /** The core's time in milliseconds: the embedder's `now` plus `clockOffsetMs`. It never decreases. */
   now: number;
   /** The sum of all backward steps of the embedder's clock. */
   clockOffsetMs: number;
   clockAnomalies: number;
   timers: Timers;
 
-  /** As it stands in memory; what is durable of it stands in `durable`. */
+  /** The current term and vote in memory. Their durable values are in `durable`. */
   hardState: HardState;
   role: Role;
   leader: MemberId | null;
   log: LogState;
-  /** The configurations of the log in order, the floor's first; the last one is in force. Never empty. */
+  /**
+   * The configuration at the compaction point, followed by those in the log. The last one is in effect. The
+   * list is never empty.
+   */
   configurations: ConfigurationAt[];
 
   /**
-   * Never moves back. `appliedIndex <= commitIndex <= log.lastIndex`, except that after a reopened
-   * storage lost what was applied but not durable, it stands at `appliedIndex` beyond the log's end.
+   * The highest index known to be committed. It never decreases, and `appliedIndex <= commitIndex <=
+   * log.lastIndex`. The exception is a reopened storage that lost entries that were applied but not durable:
+   * the commit index then equals `appliedIndex` and is beyond the end of the log.
    */
   commitIndex: Index;
   /**
-   * This log is known to hold the committed entries up to here, so a conflict at or below is a violation.
-   * It is the commit index, but for what was applied before the storage was reopened: that is committed,
-   * yet the recovered log may still hold older entries in its place. `settledIndex <= commitIndex`.
+   * The index up to which the local log is known to contain the committed entries, so a conflict at or below
+   * it is an invariant violation. `settledIndex <= commitIndex`.
+   *
+   * The two are equal except after a restart or a reopening of the storage. Entries applied before then are
+   * committed, but the recovered log may still have older entries at those indexes.
    */
   settledIndex: Index;
-  /** The last entry the state machine finished. */
+  /** The index of the last entry that the state machine has applied. */
   appliedIndex: Index;
-  /** The last entry handed out to be applied; `appliedIndex <= applyingIndex <= commitIndex`. */
+  /**
+   * The index of the last entry issued to the state machine; `appliedIndex <= applyingIndex <= commitIndex`.
+   */
   applyingIndex: Index;
 
-  /** The latest durable snapshot here, taken or received; it reaches at least the floor. null: none. */
+  /**
+   * The latest durable snapshot, taken locally or received, or null if there is none. It always reaches the
+   * compaction point.
+   */
   snapshot: SnapshotMeta | null;
-  /** The first entry that the embedder wants kept; log/compaction.ts may keep more. */
+  /**
+   * The first index that the embedder wants to keep in the log. Compaction may keep more; see
+   * log/compaction.ts.
+   */
   keepFrom: Index;
-  /** Follower: what it has of a leader's snapshot that is not installed yet. */
+  /** The snapshot that this follower is receiving from a leader and has not installed yet, or null. */
   receiving: ReceivingSnapshot | null;
-  /** The state machine is being restored from this, up to `applyingIndex`; null when it is not. */
+  /**
+   * The snapshot from which the state machine is being restored, or null. Its index equals `applyingIndex`.
+   */
   restoring: SnapshotMeta | null;
 
-  /** Follower: the log was found equal to the leader's up to here, in this term. Leader: its last index. */
+  /**
+   * On a follower, the index up to which its log is known to match the current leader's, durable or not. On a
+   * leader, its last index.
+   */
   verifiedIndex: Index;
   durable: Durable;
-  /** Writes issued and not yet persisted, oldest first. */
+  /** The writes that were issued and are not yet durable, oldest first. */
   writes: OutstandingWrite[];
-  /** Bytes of all entries in all writes of this boot: issued so far, and durable of them; see log/backlog.ts. */
+  /**
+   * The total bytes of entries issued in writes since the core started. `persistedBytes` is the durable part;
+   * see log/backlog.ts.
+   */
   issuedBytes: number;
   persistedBytes: number;
-  /** What the next write effect will hold; null when there is nothing to write. */
+  /** The changes to include in the next write effect, or null if there is nothing to write. */
   unissued: UnissuedWrite | null;
-  /** Sequence of the last request id given out in this boot. */
+  /** The sequence number of the last request id issued in this boot. */
   lastSequence: number;
 
-  /** No vote, pre-vote or campaign before this moment (after opening, and after a clock anomaly). */
+  /**
+   * The time before which the replica does not vote, grant pre-votes or campaign. It is set at startup and
+   * after a clock anomaly.
+   */
   silentUntil: number;
-  /** How much longer than the others this replica waits before it campaigns, at present; milliseconds. */
+  /**
+   * The current extra delay before this replica campaigns, in milliseconds, which gives other replicas a head
+   * start.
+   */
   headStartMs: number;
-  /** The moment the current leader was last heard; `-Infinity` is written as null. */
+  /** The time of the last contact with a leader, or null if there has been none. */
   leaderHeardAt: number | null;
 
-  /** This boot began with a log that lacked what may have been acknowledged, whether it still does or not. */
+  /**
+   * Whether the core started with a log that lacked possibly acknowledged entries. It stays true after they
+   * have been recovered.
+   */
   readonly lostEntries: boolean;
-  /** Entries in the middle of the log are missing and peers are asked for them: until then none can be taken. */
+  /**
+   * Whether entries missing from the middle of the log are being fetched from peers. No new entries are
+   * accepted meanwhile.
+   */
   repairing: boolean;
-  /** The read that is to tell how much a log with a lost end has to hold; null when none is under way. */
+  /**
+   * The id of the pending read that determines how far a log with a lost tail must be recovered, or null; see
+   * replication/damage.ts.
+   */
   endAsked: RequestId | null;
 
-  /** Answers of the campaign under way, at most one per member. */
+  /** The responses received in the current campaign, at most one per member. */
   votes: { readonly member: MemberId; readonly granted: boolean }[];
-  /** What the follower owes the leader or candidate; derived promises are said from these. */
+  /**
+   * The responses that this replica has yet to send to a candidate or leader. They are sent once the state
+   * they report is durable.
+   */
   owed: Owed;
-  /** The leader's view of its peers, one per member but itself; empty otherwise. */
+  /** The leader's replication progress for each peer. Empty on other replicas. */
   progress: Progress[];
-  /** Recent rounds of heartbeats since the last clock anomaly; their numbers follow one another. */
+  /** The recent heartbeat rounds since the last clock anomaly, with consecutive numbers. */
   rounds: { readonly round: number; readonly sentAt: number }[];
   lastRound: number;
   /**
-   * The leader's proof of leadership: when the latest round that a quorum answered was sent. null when
-   * not leading, and while there is no such proof: at first, and after a clock anomaly.
+   * The send time of the latest heartbeat round that a quorum acknowledged, which proves leadership as of
+   * that time. Null if this replica is not the leader, or has no such proof since its election or the last
+   * clock anomaly.
    */
   quorumConfirmedAt: number | null;
-  /** The first index of the leader's own term (its no-op); 0 when not leading. */
+  /** The index of the leader's no-op, the first entry of its term. It is 0 on other replicas. */
   termStartIndex: Index;
-  /** Leader: when and to whom the next bytes of a snapshot may go. */
+  /** The leader's rate limiter for sending snapshot chunks. */
   pacing: SnapshotPacing;
-  /** Reads that wait, in the order of their ids: own ones, and on a leader those that others ask for. */
+  /** The pending reads: local ones in id order and, on a leader, those requested by other replicas. */
   reads: PendingRead[];
-  /** Not leading: the question about own reads that is under way; null when none is. */
+  /** The ReadIndexRequest that a follower or learner has in flight for its local reads, or null. */
   asked: AskedReadIndex | null;
-  /** How fresh the state machine's state is known to be. */
+  /** The proofs that bound the staleness of the state machine. */
   freshness: Freshness;
-  /** Leader: to whom it hands over; null when it does not. */
+  /** The leader's leadership transfer in progress, or null. */
   leadershipTransfer: OngoingLeadershipTransfer | null;
-  /** Leader: a TimeoutNow left in this term, and may arrive at any time: no lease is a right any more. */
+  /**
+   * Whether the leader has sent TimeoutNow in this term. The message could arrive at any time, so the leader
+   * can no longer use a lease.
+   */
   leaseForfeited: boolean;
-  /** The campaign under way was asked for by the leader before. */
+  /** Whether the previous leader requested the current campaign, as part of a leadership transfer. */
   campaignsByTransfer: boolean;
-  /** What of this replica stands still. */
+  /** Whether the storage or state machine is stalled, or the disk is nearly full. */
   stall: StallState;
-  /** The group is idle and silent (rest.ts). */
+  /** Whether the group is idle and has stopped its heartbeats and election timers (rest.ts). */
   rests: boolean;
-  /** When it was woken last; null: it never rested. */
+  /** The time at which the replica last woke from quiescence, or null if it has never been quiescent. */
   wokeAt: number | null;
-  /** Leader: since when; null otherwise. */
+  /** The time at which this replica became leader, or null if it is not the leader. */
   leadingSince: number | null;
-  /** Leader: the change of the membership it carries out. */
+  /** The membership change that this leader is running, or null. */
   change: ActiveChange | null;
-  /** Who asked to be let in lately, the latest last; on every replica, so that each can tell an operator. */
+  /**
+   * The nodes that recently asked to join, most recent last. Every replica keeps this list so that it can
+   * report them to an operator.
+   */
   newcomers: Newcomer[];
-  /** A committed configuration listed this replica, and not only to replace its predecessor. */
+  /**
+   * Whether a committed configuration has ever listed this replica, other than as the pending replacement of
+   * its old incarnation.
+   */
   wasMember: boolean;
-  /** It led until it had committed a configuration that does not list it. */
+  /** Whether this replica, as leader, committed a configuration that removes it. */
   removed: boolean;
-  /** Highest boot heard per member. */
+  /** The highest boot number seen from each member. */
   boots: KnownBoot[];
-  /** Messages dropped, by reason. */
+  /** The number of dropped messages, by reason. */
   drops: Partial<Record<DropReason, number>>;
-  /** A write failed: nothing is known of the disk, so nothing is said or done any more. */
+  /**
+   * Whether a write has failed. The state of the disk is then unknown, so the core ignores all further input.
+   */
   failed: boolean;
 }
 
-/** What would be found after a crash now, at the least. */
+/** The log index and hard state that are guaranteed to survive a crash. */
 export interface Durable {
   index: Index;
   hardState: HardState;
@@ -148,33 +203,45 @@ export interface Durable {
 
 export interface OutstandingWrite {
   readonly writeId: RequestId;
-  /** The first entry that it appends; null where it appends none. */
+  /** The index of the first entry that the write appends, or null if it appends none. */
   readonly appendFrom: Index | null;
-  /** The durable index once this is persisted; lowered by every cut issued after it. */
+  /** The durable index once this write completes. A later truncation lowers it. */
   endIndex: Index;
   readonly hardState: HardState | null;
-  /** `issuedBytes` once this write was issued: what is durable with it. */
+  /**
+   * The value of `RaftState.issuedBytes` after this write was issued. It becomes `persistedBytes` when the
+   * write completes.
+   */
   readonly issuedBytes: number;
 }
 
 export interface UnissuedWrite {
   hardState: boolean;
   cutFrom: Index | null;
-  /** Everything from here to the log's end is to be appended; null when nothing is. */
+  /**
+   * The first index to append; the write covers it and all later entries. Null if there are no entries to
+   * append.
+   */
   appendFrom: Index | null;
 }
 
 export interface Owed {
-  /** The candidate that gets a vote of `hardState.term` once it is durable, and has not been told. */
+  /**
+   * The candidate that this replica voted for in the current term and has yet to respond to. The response
+   * waits until the vote is durable.
+   */
   vote: { readonly candidate: ReplicaId } | null;
-  /** The leader of `hardState.term`, as soon as it was heard, and what it was told. */
+  /**
+   * The state of the responses to the current term's leader, or null until a message from that leader has
+   * arrived.
+   */
   acknowledgement: {
     readonly leader: ReplicaId;
-    /** The greatest matchIndex said to it. */
+    /** The highest matchIndex sent to the leader so far. */
     saidMatchIndex: Index;
-    /** Latest heartbeat round not answered yet; 0 when none. */
+    /** The latest heartbeat round that has not been acknowledged yet, or 0 if there is none. */
     round: number;
-    /** An append was accepted since the last answer. */
+    /** Whether an accepted append has not been fully acknowledged yet. */
     appendOwed: boolean;
   } | null;
 }

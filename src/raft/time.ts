@@ -11,10 +11,14 @@ import { dropLease } from './reads/lease.ts';
 import type { RaftState } from './state.ts';
 import { earliest } from './timers.ts';
 
-/** Takes over the embedder's time, which accompanies every input, and notices when it is not to be trusted. */
+/**
+ * Advances the core's time to the `now` of an input, and detects clock anomalies: backward steps and long
+ * gaps.
+ */
 export function advanceTime(context: Context, now: number): void {
   const { state } = context;
-  if (!Number.isFinite(now)) throw new InvariantViolation(`the clock gave ${now} as the time`);
+  if (!Number.isFinite(now))
+    throw new InvariantViolation(`the clock returned ${now}, which is not a finite time`);
   const time = now + state.clockOffsetMs;
   if (time < state.now) {
     const byMs = state.now - time;
@@ -34,9 +38,12 @@ export function advanceTime(context: Context, now: number): void {
 }
 
 /**
- * The wall clock went ahead of the monotonic one by so much. A machine that sleeps stops the monotonic clock, so all that it
- * has measured is older by as much: rights have aged. Promises and waits are kept by that clock, which makes them longer.
- * After much more than the clocks of a machine ever part by themselves nothing is known of any age.
+ * Handles the wall clock advancing `byMs` more than the monotonic clock. The monotonic clock stops while a
+ * machine is suspended, so the lease and all other time-based proofs are aged by `byMs`. Vote hold-offs and
+ * timeouts stay on the monotonic clock, which only makes them last longer.
+ *
+ * A difference above `clockGapMs`, in either direction, is far more than normal drift. It is treated as an
+ * anomaly, which invalidates all time-based proofs.
  */
 export function onClocksParted(context: Context, byMs: number): void {
   const { state } = context;
@@ -45,11 +52,13 @@ export function onClocksParted(context: Context, byMs: number): void {
 }
 
 /**
- * Rights end and promises restart: a leader has to prove itself again (it is not deposed for the jump alone), a campaign
- * is given up, and whatever was promised to a leader counts from now.
+ * Handles a clock anomaly conservatively. The replica abandons any campaign and restarts its vote hold-off. A
+ * leader must confirm its leadership again, but does not step down because of the anomaly alone.
  *
- * A gap is another thing than a clock that went back or stood still. The process did nothing while its clock ran on, or
- * that clock jumped ahead: either way what it measured is at least as old as it says, so rights have ended by themselves, or hold.
+ * After a backward step or a wall clock divergence, the elapsed time is unknown, so the lease and other
+ * time-based proofs are discarded. After a gap they are kept. Either the process was paused while its clock
+ * ran, or the clock jumped forward. In both cases the clock does not underestimate the elapsed time, so a
+ * lease that still appears valid is valid.
  */
 function onClockAnomaly(context: Context, anomaly: ClockAnomaly, byMs: number): void {
   const { state } = context;
@@ -70,7 +79,10 @@ function onClockAnomaly(context: Context, anomaly: ClockAnomaly, byMs: number): 
   armElectionTimer(context);
 }
 
-/** How long ago anything was is not known any more, so nothing is proven by it: neither answers to come, nor those that came. */
+/**
+ * Discards every proof that depends on elapsed time: the lease, peer contact times, freshness, and the send
+ * times of rounds whose responses may still arrive.
+ */
 function forgetAges(state: RaftState): void {
   state.rounds = [];
   state.quorumConfirmedAt = null;
@@ -79,7 +91,10 @@ function forgetAges(state: RaftState): void {
   forgetFreshness(state);
 }
 
-/** Who rests does not listen, so nobody was silent meanwhile. Rights end all the same. */
+/**
+ * Excludes time spent quiescent from timeouts and peer contact times, since no heartbeats were expected. The
+ * lease still expires on time.
+ */
 function letWait(state: RaftState, restedMs: number): void {
   prolongWaits(state, restedMs);
   for (const progress of state.progress) if (progress.contactAt !== null) progress.contactAt += restedMs;
@@ -96,9 +111,9 @@ function ageRights(state: RaftState, byMs: number): void {
 }
 
 /**
- * Whatever is waited for had no chance to be heard while this process stood still, so that time does not count: nobody was
- * silent, and nothing took long. It is not begun anew either, or a process that gets its turn only now and then would wait
- * for ever, and lead for ever without being answered.
+ * Extends the timeouts by the time that this process was paused, since it could not receive responses
+ * meanwhile. The timeouts are extended and not restarted: otherwise a process that runs only intermittently
+ * would never time out, and could remain leader forever without a quorum.
  */
 function prolongWaits(state: RaftState, byMs: number): void {
   const { timers, change } = state;

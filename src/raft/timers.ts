@@ -1,20 +1,25 @@
-/** Every timer of the core: the moment it is due, or null. Their minimum is `deadline`. */
+/**
+ * The due time of each of the core's timers, or null if it is not set. The earliest one is `Raft.deadline`.
+ */
 export interface Timers {
-  /** Follower, candidates: campaign (again), or, for who may not, the leader is gone. */
+  /**
+   * When a follower or candidate starts an election. A replica that may not campaign clears its known leader
+   * instead.
+   */
   election: number | null;
-  /** Leader: the next round of heartbeats. */
+  /** When the leader sends the next heartbeat round. */
   heartbeat: number | null;
-  /** Leader: step down unless a quorum confirmed since. */
+  /** When the leader steps down, unless a quorum acknowledges a heartbeat round first. */
   quorum: number | null;
-  /** Leader: give up a change whose new members get no further. */
+  /** When the leader aborts a membership change whose new members are making no progress. */
   membership: number | null;
-  /** Leader: the next chunk of a snapshot may go. */
+  /** When the rate limit allows the leader to send the next snapshot chunk. */
   snapshotTransfer: number | null;
-  /** Leader: give up handing over. */
+  /** When the leader abandons a leadership transfer. */
   leadershipTransfer: number | null;
-  /** Leader that stands in the way: try (again) to hand over. */
+  /** When a stalled leader next tries to transfer leadership. */
   stall: number | null;
-  /** Somebody who asked to be let in asks no more. */
+  /** When the next newcomer (a node that asked to join) is marked as silent for having stopped asking. */
   newcomers: number | null;
 }
 
@@ -29,7 +34,7 @@ export const noTimers: Timers = {
   newcomers: null,
 };
 
-/** The earliest of them; null when none is set. */
+/** Returns the earliest due time, or null if no timer is set. */
 export function earliest(timers: Timers): number | null {
   let due = timers.election;
   if (timers.heartbeat !== null && (due === null || timers.heartbeat < due)) due = timers.heartbeat;

@@ -3,10 +3,12 @@ import { leaveJointForOldVoters } from '../membership/active-change.ts';
 import { becomeFollower } from './roles.ts';
 
 /**
- * No quorum answered in time (dissertation 6.2). The bound is the shortest election timeout, counted from the
- * sending of the last confirmed round: each member of the quorum that answered it heard it later than that, and
- * refuses its vote for that long from then on. So, clocks running alike, a leader that is cut off steps down
- * before any other can be elected.
+ * Steps down because no quorum responded to heartbeats in time (CheckQuorum, dissertation 6.2).
+ *
+ * The timeout is `electionTimeoutMinMs`, measured from when the leader sent the last round that a quorum
+ * confirmed. Each member of that quorum received the round after it was sent, and refuses to vote for
+ * `electionTimeoutMinMs` after receiving it. Any election needs the vote of one of those members. So if
+ * clocks run at the same rate, a partitioned leader steps down before another leader can be elected.
  */
 export function onQuorumTimeout(context: Context): void {
   if (leaveJointForOldVoters(context)) return;

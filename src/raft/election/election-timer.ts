@@ -4,16 +4,19 @@ import type { RaftOptions } from '../options.ts';
 import type { RaftState } from '../state.ts';
 
 /**
- * Starts the wait for a leader anew, for a time drawn anew (paper 5.2: equal waits split votes again and
- * again). Who may not campaign waits for nothing, unless it follows a leader. Who decides alone has
- * nobody to wait for: it campaigns at once, and then waits only for its own disk, however slow that is.
+ * Restarts the election timer with a new random timeout (paper 5.2: equal timeouts cause repeated split
+ * votes).
+ *
+ * A replica that may not campaign runs the timer only while it follows a leader. A sole voter has no leader
+ * to wait for: it campaigns immediately, and then waits only for its own disk, however slow that is.
  */
 export function armElectionTimer(context: Context): void {
   const { state, random } = context;
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = state.options;
   if (state.role === 'leader' || state.rests) state.timers.election = null;
   else if (!mayCampaign(state)) {
-    // It has to notice all the same that its leader is gone: clients are sent there, and it may have to ask to be let in.
+    // The replica must still notice when its leader is gone, because it redirects clients to that leader and
+    // may have to send a join request.
     state.timers.election = state.leader === null ? null : state.now + electionTimeoutMaxMs;
   } else if (selfIsSoleVoter(state) && state.role !== 'follower') state.timers.election = null;
   else if (decidesAlone(state)) state.timers.election = state.now;
@@ -24,8 +27,9 @@ export function armElectionTimer(context: Context): void {
 }
 
 /**
- * Whoever applies nothing at present, as it still restores a snapshot or a command does not end, or has no room for entries,
- * gives a whole head start each time: it is to lead only if nobody else can.
+ * Returns the extra delay before this replica campaigns. A replica that is restoring a snapshot, or has a
+ * stalled state machine or a nearly full disk, always uses the maximum delay, so that it leads only if no
+ * other replica can.
  */
 function presentHeadStartMs({ headStartMs, options, stall, restoring }: RaftState): number {
   const isFit = !stall.stateMachineStalled && !stall.diskNearlyFull && restoring === null;
@@ -33,9 +37,12 @@ function presentHeadStartMs({ headStartMs, options, stall, restoring }: RaftStat
 }
 
 /**
- * A replica of low priority gives the others a head start. It changes only when this one begins to ask, so it costs
- * no safety; and it halves with every wait in vain, so that preferred replicas that are gone hold nobody up for
- * long: all head starts together are below two longest election timeouts.
+ * Returns the initial head start that a low-priority replica gives the others: an extra delay before it
+ * campaigns.
+ *
+ * The delay only changes when the replica starts an election, so it cannot affect safety. It halves after
+ * every election timeout, so preferred replicas that are down cannot delay an election for long: the delays
+ * add up to less than twice `electionTimeoutMaxMs`.
  */
 export function fullHeadStartMs({ electionPriority, electionTimeoutMaxMs }: RaftOptions): number {
   return Math.floor((electionTimeoutMaxMs * (100 - electionPriority)) / 100);

@@ -15,9 +15,11 @@ import { becomeFollower, enterTerm, setLeader, setRole } from './roles.ts';
 import { diskHangs } from './stall.ts';
 
 /**
- * Leader election (paper 5.2, 5.4.1) with PreVote (dissertation 9.6) and the promise that CheckQuorum
- * rests on (6.2, 4.2.3). The candidate checks who answers; the voter checks no membership of its own,
- * because it may not know yet that the candidate, or itself, became a voter.
+ * Leader election (paper 5.2, 5.4.1) with PreVote (dissertation 9.6) and the vote hold-off that CheckQuorum
+ * relies on: a replica that recently received a heartbeat refuses to vote (dissertation 6.2, 4.2.3).
+ *
+ * The candidate checks that responses come from voters. A voter does not check membership, because it may not
+ * know yet that it, or the candidate, has become a voter.
  */
 
 export function onElectionTimeout(context: Context): void {
@@ -26,19 +28,27 @@ export function onElectionTimeout(context: Context): void {
   halveHeadStart(state);
   if (!mayCampaign(state) || diskHangs(state)) loseLeader(context);
   else if (decidesAlone(state)) campaign(context, 'the only voter');
-  // Its disk is slower than an election: another term would begin with the same wait, and each one deposes others.
+  // Keep waiting during a vote hold-off, or if the candidate's own vote is still not durable. In the second
+  // case the disk is slower than the election timeout: a new term would need the same slow write, and each
+  // new term deposes other leaders.
   else if (state.now < state.silentUntil || ownVoteIsMissing(state)) armElectionTimer(context);
   else if (state.options.preVote) askPreVotes(context);
   else campaign(context, 'no leader was heard');
 }
 
-/** Whoever led was not heard for as long as any leader's silence is borne: nobody is to be sent to it any more. */
+/**
+ * Clears the known leader after an election timeout without contact, so that clients are no longer redirected
+ * to it.
+ */
 function loseLeader(context: Context): void {
   setLeader(context, null);
   armElectionTimer(context);
 }
 
-/** Called once the own term and vote are durable: only then may the vote be counted, and others asked. */
+/**
+ * Sends the vote requests and counts the candidate's own vote. Call it only after that term and vote are
+ * durable.
+ */
 export function requestVotes(context: Context): void {
   const { log, hardState } = context.state;
   askVoters(context, {
@@ -51,12 +61,17 @@ export function requestVotes(context: Context): void {
   recordVote(context, context.state.self, true);
 }
 
-/** Whether the campaign still lacks its own vote, which is counted first. */
+/**
+ * Returns whether this is a candidate that has not counted its own vote yet. Its own vote is always counted
+ * first.
+ */
 export function ownVoteIsMissing(state: RaftState): boolean {
   return state.role === 'candidate' && !state.votes.some(({ member }) => sameMember(member, state.self));
 }
 
-/** Nothing is promised by the answer, and it delays no election of its own. */
+/**
+ * Responds to a pre-vote request. Granting a pre-vote does not bind this replica or reset its election timer.
+ */
 export function handleRequestPreVote(context: Context, from: ReplicaId, message: RequestPreVote): void {
   const { state } = context;
   const granted =
@@ -64,8 +79,9 @@ export function handleRequestPreVote(context: Context, from: ReplicaId, message:
     !isSilent(state) &&
     !hasLeader(state) &&
     holdsEnough(state, message);
-  // A refusal tells the own term, so that an asker that is behind catches up: otherwise a replica with
-  // the best log and one with the highest term could refuse each other for ever.
+  // A refusal carries this replica's term so that a requester in an older term catches up. Otherwise the
+  // replica with the most up-to-date log and the replica with the highest term could refuse each other
+  // forever.
   const term = granted ? message.term : state.hardState.term;
   send(context, from, { kind: 'PreVoteResponse', term, granted });
   if (granted && state.role === 'pre-candidate' && yieldsTo(state, from)) {
@@ -74,9 +90,12 @@ export function handleRequestPreVote(context: Context, from: ReplicaId, message:
 }
 
 /**
- * Two that ask at nearly the same time would each be granted by the other, both campaign, and split the
- * vote. One gives way, the same one on both sides. It costs nothing: its election timer runs on, and
- * nothing was promised. That the other was granted says that its log is no worse.
+ * Breaks the tie between two pre-candidates. If both request pre-votes at nearly the same time, each would
+ * grant the other's request, and their campaigns would split the vote. So the replica with the lower id
+ * yields.
+ *
+ * Yielding costs nothing: the election timer keeps running, and a pre-vote is not binding. This replica has
+ * just granted the pre-vote, so the other replica's log is at least as up-to-date as its own.
  */
 function yieldsTo(state: RaftState, from: MemberId): boolean {
   return from.id > state.self.id && isVoter(currentConfiguration(state), from);
@@ -89,7 +108,8 @@ export function handlePreVoteResponse(context: Context, from: ReplicaId, message
     becomeFollower(context, message.term, `${from.id} is in a later term`);
     return;
   }
-  // It came after the majority: of no use, and nothing is wrong with it.
+  // The response arrived after a quorum had already granted the pre-vote. That is normal, so it is not
+  // counted as dropped.
   if (state.role === 'candidate' || state.role === 'leader') return;
   if (message.term !== (message.granted ? term + 1 : term)) drop(context, from.id, 'stale-term');
   else if (state.role !== 'pre-candidate') drop(context, from.id, 'unexpected-in-role');
@@ -97,14 +117,19 @@ export function handlePreVoteResponse(context: Context, from: ReplicaId, message
   else recordVote(context, from, message.granted);
 }
 
-/** The message's term is not below the own one. */
+/** Handles a vote request. The caller has checked that its term is not lower than the current term. */
 export function handleRequestVote(context: Context, from: ReplicaId, message: RequestVote): void {
   const { state } = context;
-  // Not even the term is taken over: that alone would depose the leader this replica promised itself to. Unless that
-  // leader waives the promise. A candidate of term T that says so was asked by the leader of T - 1, and what is
-  // promised here in a term up to T - 1 was promised to that leader, or to an older one whose lease had ended
-  // when that one was elected: each round of an older leader's lease was answered by one of its voters, before it
-  // voted, and it voted after its promise was over.
+  // During a vote hold-off the replica ignores the request. It does not even adopt the term, because a higher
+  // term alone would depose the leader that relies on the hold-off (dissertation 4.2.3, 6.4.1).
+  //
+  // A leadership transfer is the exception. A candidate of term T that sets `leadershipTransfer` was asked to
+  // campaign by L, the leader of term T - 1. Every hold-off that this replica gave in a term up to T - 1 can
+  // be ignored safely:
+  // - If it was given to L, then L gave up its lease when it sent TimeoutNow.
+  // - If it was given to an older leader, that leader's lease had expired before L was elected. Each
+  //   heartbeat round behind that lease was acknowledged by a quorum, and so by a replica that later voted
+  //   for L. That replica voted only after its own hold-off had ended.
   const isBound = isSilent(state) || (state.options.checkQuorum && hasLeader(state));
   if (isBound && !message.leadershipTransfer) {
     drop(context, from.id, 'promised-to-leader');
@@ -124,7 +149,7 @@ export function handleRequestVote(context: Context, from: ReplicaId, message: Re
   armElectionTimer(context);
 }
 
-/** The message's term is the own one. */
+/** Handles a vote response. The caller has checked that its term is the current term. */
 export function handleVoteResponse(context: Context, from: ReplicaId, message: VoteResponse): void {
   const { state } = context;
   if (state.role === 'leader') return;
@@ -133,7 +158,10 @@ export function handleVoteResponse(context: Context, from: ReplicaId, message: V
   else recordVote(context, from, message.granted);
 }
 
-/** Asks first whether a campaign could succeed: a replica cut off keeps its term, and deposes nobody later. */
+/**
+ * Starts the PreVote phase, which checks whether a campaign could succeed before the term is incremented. A
+ * partitioned replica therefore keeps its term, and does not depose the leader when it returns.
+ */
 function askPreVotes(context: Context): void {
   const { state } = context;
   state.votes = [];
@@ -149,13 +177,16 @@ function askPreVotes(context: Context): void {
   recordVote(context, state.self, true);
 }
 
-/** The leader of this term asks for it, so nobody needs to be asked first. */
+/** Starts a campaign at the request of the current leader, skipping the PreVote phase. */
 export function campaignByTransfer(context: Context, reason: string): void {
   campaign(context, reason);
   context.state.campaignsByTransfer = true;
 }
 
-/** Nothing leaves yet: log/promises.ts goes on with `requestVotes`. */
+/**
+ * Becomes a candidate in the next term. No message is sent yet: `requestVotes` runs once the term and vote
+ * are durable (see log/promises.ts).
+ */
 function campaign(context: Context, reason: string): void {
   const { state } = context;
   state.votes = [];
@@ -164,7 +195,10 @@ function campaign(context: Context, reason: string): void {
   armElectionTimer(context);
 }
 
-/** At most one answer per member counts, the first: a message may come twice. */
+/**
+ * Counts a vote or pre-vote. Only the first response of each member counts, because messages can be
+ * duplicated.
+ */
 function recordVote(context: Context, from: MemberId, granted: boolean): void {
   const { state } = context;
   if (state.votes.some(({ member }) => sameMember(member, from))) return;
@@ -187,7 +221,10 @@ function askVoters(context: Context, message: Message): void {
   }
 }
 
-/** The election restriction (paper 5.4.1), of the own log and of what the disk lost of it. */
+/**
+ * Checks the election restriction (paper 5.4.1) against both the local log and any acknowledged entries that
+ * the disk has lost.
+ */
 function holdsEnough(
   { log, hardState }: RaftState,
   { lastLogIndex: index, lastLogTerm: term }: RequestPreVote | RequestVote,
@@ -195,14 +232,18 @@ function holdsEnough(
   return isUpToDate(log, index, term) && isPastMissing(hardState.missing, { index, term });
 }
 
-/** After opening, and after a clock anomaly, promises given before may still bind. */
+/**
+ * Returns whether the replica must not vote because it has just started or seen a clock anomaly. A vote
+ * hold-off that it gave a leader before then may still be in effect.
+ */
 function isSilent(state: RaftState): boolean {
   return state.now < state.silentUntil;
 }
 
 /**
- * A leader was heard so recently that, by what it was told, no quorum votes against it yet. It does not
- * matter whether it is still the known leader: what was promised holds until its time has passed.
+ * Returns whether this replica is the leader, is quiescent, or had contact with a leader within
+ * `electionTimeoutMinMs`. That leader may be relying on this replica not to vote. The hold-off lasts its full
+ * time even if that leader is no longer the known leader.
  */
 function hasLeader(state: RaftState): boolean {
   if (state.role === 'leader' || state.rests) return true;

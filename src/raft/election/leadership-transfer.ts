@@ -13,14 +13,16 @@ import { becomeFollower } from './roles.ts';
 import { isStalled } from './stall.ts';
 
 /**
- * Handing over leadership (dissertation 3.10): the leader takes no more proposals, brings one voter's log up to its
- * own, and sends it a TimeoutNow; that one campaigns at once, and its requests for votes say that the promises
- * to the leader before are waived, which that leader agreed to. So its lease ends with the first TimeoutNow, for
- * good in this term: it may be delivered after the leader gave up and serves again.
+ * Leadership transfer (dissertation 3.10). The leader stops accepting proposals, brings the target voter's
+ * log up to date, and sends it TimeoutNow. The target campaigns immediately. Its vote requests set
+ * `leadershipTransfer`, which makes voters ignore the vote hold-off that protects the old leader's lease.
  *
- * The target's log is as long as the leader's, so it holds the leader's configuration: nobody is asked to lead that
- * does not know yet that it is a voter. It ends within one longest election timeout either way: the leader is
- * deposed by the new one, or goes on, and takes proposals again.
+ * The leader therefore gives up its lease when it sends the first TimeoutNow, and for the rest of its term:
+ * the message could still be delivered after the transfer has timed out and the leader is serving again.
+ *
+ * TimeoutNow is sent only when the target has the leader's entire log, including its configuration, so the
+ * target knows that it is a voter. A transfer ends within `electionTimeoutMaxMs`: either the new leader
+ * deposes the old one, or the old one resumes accepting proposals.
  */
 export type TransferResult =
   | { readonly accepted: true; readonly leadershipTransferId: RequestId; readonly to: NodeId }
@@ -29,42 +31,47 @@ export type TransferResult =
 export type TransferRefusal =
   | 'not-leader'
   | 'already-leader'
-  /** Not a voter of the configuration in force. */
+  /** The target is not a voter in the current configuration. */
   | 'not-a-voter'
-  /** No other voter was heard lately, or none whose disk has room; or that of the named one has none. */
+  /**
+   * No other voter with free disk space is in recent contact, or the requested target's disk is nearly full.
+   */
   | 'nobody-fit'
   | 'transfer-in-progress';
 
 export type StepDownResult =
   | { readonly accepted: true }
-  /** `sole-voter`: there is nobody else to lead. */
+  /** `sole-voter` means that no other replica could become leader. */
   | { readonly accepted: false; readonly reason: 'not-leader' | 'sole-voter' };
 
-/** @param to - null for the voter whose log is the longest, of those heard lately. */
+/** @param to - The target, or null to choose the voter with the longest log among those in recent contact. */
 export function transferLeadership(context: Context, to: NodeId | null): TransferResult {
   const { state } = context;
-  if (state.role !== 'leader') return refused('not-leader', 'this replica does not lead');
-  if (to === state.self.id) return refused('already-leader', `${to} leads already`);
+  if (state.role !== 'leader') return refused('not-leader', 'this replica is not the leader');
+  if (to === state.self.id) return refused('already-leader', `${to} is already the leader`);
   if (state.leadershipTransfer !== null) {
     return refused(
       'transfer-in-progress',
-      `leadership is being handed over to ${state.leadershipTransfer.to.id}`,
+      `a leadership transfer to ${state.leadershipTransfer.to.id} is already in progress`,
     );
   }
   if (to === null) {
-    // Nobody has answered a leader that was elected just now, and those who voted for it were heard.
+    // A newly elected leader has no heartbeat responses yet, so fall back to peers that sent any recent
+    // message, such as a vote.
     const best = fittest(state, () => true) ?? fittest(state, () => true, wasHeardBefore);
-    if (best === null) return refused('nobody-fit', 'no other voter with room on its disk was heard lately');
+    if (best === null)
+      return refused('nobody-fit', 'no other voter with free disk space has been in contact recently');
     return beginLeadershipTransfer(context, best, { thenStepDown: false, reason: 'as asked' });
   }
   const target = state.progress.find((progress) => progress.member.id === to && mayTakeOver(state, progress));
-  if (target === undefined) return refused('not-a-voter', `${to} is no voter of this cluster`);
-  // It would not take over (handleTimeoutNow), and the lease would be given up for nothing.
+  if (target === undefined) return refused('not-a-voter', `${to} is not a voter in this cluster`);
+  // The target would ignore TimeoutNow (see handleTimeoutNow), and the leader would give up its lease for
+  // nothing.
   if (target.nearlyFull) return refused('nobody-fit', `the disk of ${to} is nearly full`);
   return beginLeadershipTransfer(context, target, { thenStepDown: false, reason: 'as asked' });
 }
 
-/** Leads no more, and gives the others a head start. */
+/** Steps down on request, and delays this replica's next campaign so that another replica is elected. */
 export function stepDown(context: Context): StepDownResult {
   const { state } = context;
   if (state.role !== 'leader') return { accepted: false, reason: 'not-leader' };
@@ -92,7 +99,10 @@ export function beginLeadershipTransfer(
   return { accepted: true, leadershipTransferId, to: id };
 }
 
-/** Once per drain of a leader: sends the TimeoutNow as soon as the target's log is as long as its own. */
+/**
+ * Sends TimeoutNow as soon as the transfer target has the leader's entire log. Runs on the leader in every
+ * `takeEffects()` call.
+ */
 export function advanceLeadershipTransfer(context: Context): void {
   const { state } = context;
   const { leadershipTransfer } = state;
@@ -109,24 +119,28 @@ export function advanceLeadershipTransfer(context: Context): void {
   if (leadershipTransfer.thenStepDown) leaveTheLead(context, `it handed over to ${leadershipTransfer.to.id}`);
 }
 
-/** With each round of heartbeats: the first one may have been lost. */
+/** Sends TimeoutNow to the transfer target. It is repeated with every heartbeat round in case it was lost. */
 export function sendTimeoutNow(context: Context): void {
   const { leadershipTransfer, hardState } = context.state;
   if (leadershipTransfer?.sent !== true) return;
   send(context, leadershipTransfer.to, { kind: 'TimeoutNow', term: hardState.term });
 }
 
-/** The message's term is the own one. */
+/** Handles TimeoutNow. The caller has checked that its term is the current term. */
 export function handleTimeoutNow(context: Context, from: ReplicaId): void {
   const { state } = context;
   hearLeader(context, from);
-  // Neither the silence after opening nor a promise stands against it: both protect the very leader that asks.
+  // Vote hold-offs, including the one after a restart, do not apply here: they protect the leader that sent
+  // this request.
   if (isStalled(state) || state.restoring !== null || !mayCampaign(state))
     drop(context, from.id, 'not-fit-to-lead');
   else campaignByTransfer(context, `${from.id} hands over`);
 }
 
-/** The voter with the longest log among those heard lately for which `isFit` holds; null when there is none. */
+/**
+ * Returns the eligible voter with the longest log among those that are in recent contact and have free disk
+ * space, or null if there is none.
+ */
 export function fittest(
   state: RaftState,
   isFit: (progress: Progress) => boolean,
@@ -150,7 +164,7 @@ function mayTakeOver(state: RaftState, { member, departing }: Progress): boolean
   return departing === null && isVoter(currentConfiguration(state), member);
 }
 
-/** Leads no more, and lets the others go first. */
+/** Becomes a follower, and delays this replica's next campaign so that another replica is elected. */
 export function leaveTheLead(context: Context, reason: string): void {
   const { state } = context;
   state.headStartMs = state.options.electionTimeoutMaxMs;

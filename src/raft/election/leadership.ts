@@ -6,11 +6,11 @@ import { followConfiguration } from '../replication/peers.ts';
 import { setLeader, setRole } from './roles.ts';
 import { watchStall } from './stall.ts';
 
-/** The candidate has the votes of a quorum in its term. */
+/** Makes a candidate the leader after a quorum has voted for it in the current term. */
 export function becomeLeader(context: Context): void {
   const { state } = context;
   const { log, hardState } = state;
-  // Leader Completeness (paper 5.4.3): a log that misses a committed entry cannot win.
+  // Leader Completeness (paper 5.4.3): a candidate whose log lacks a committed entry cannot win an election.
   if (log.lastIndex < state.commitIndex) {
     throw new InvariantViolation(
       `elected in term ${hardState.term} with a log that ends at ${log.lastIndex}, ` +
@@ -20,8 +20,8 @@ export function becomeLeader(context: Context): void {
   state.votes = [];
   state.timers.election = null;
   state.settledIndex = state.commitIndex;
-  // First of all: until an entry of this term is committed nothing is proven, be it by a round that a quorum of one answers
-  // as it is sent.
+  // Set this first. Reads and freshness proofs must wait until an entry of this term is committed, and a sole
+  // voter confirms a heartbeat round at the moment it sends it, which can happen below.
   state.termStartIndex = log.lastIndex + 1;
   setRole(context, 'leader', 'elected by a quorum');
   setLeader(context, state.self);
@@ -31,7 +31,7 @@ export function becomeLeader(context: Context): void {
   for (const known of state.boots) known.sinceRound = 0;
   takeReadsOver(state);
   watchStall(state);
-  // The peers' next entry is the no-op, so they are listed before it is appended.
+  // Create the peers' progress before appending the no-op, so that their nextIndex points at the no-op.
   followConfiguration(context);
   appendNoop(context);
 }

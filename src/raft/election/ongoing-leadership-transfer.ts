@@ -1,7 +1,10 @@
 import type { Context } from '../context.ts';
 import { emit } from '../context.ts';
 
-/** However it ends, it ends here. */
+/**
+ * Ends the leadership transfer in progress, if any, and emits its outcome. Every transfer ends through this
+ * function.
+ */
 export function endLeadershipTransfer(
   context: Context,
   outcome: 'stepped-down' | 'timed-out' | 'not-a-voter-any-more',

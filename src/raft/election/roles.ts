@@ -10,9 +10,12 @@ import { noPacing } from '../replication/state.ts';
 import { armElectionTimer } from './election-timer.ts';
 import { endLeadershipTransfer } from './ongoing-leadership-transfer.ts';
 
-/** Term, role and known leader change here and nowhere else. */
+/** The functions that change the term, the role and the known leader. */
 
-/** Follows in `term`, its own or a later one. The wait for a leader goes on if it had begun. */
+/**
+ * Becomes a follower in `term`, which is the current term or a later one. An election timer that is already
+ * running is not reset.
+ */
 export function becomeFollower(context: Context, term: Term, reason: string): void {
   const { state } = context;
   if (term > state.hardState.term) enterTerm(context, term, null);
@@ -40,7 +43,10 @@ export function becomeFollower(context: Context, term: Term, reason: string): vo
   if (state.timers.election === null) armElectionTimer(context);
 }
 
-/** What was said, heard and owed in the old term means nothing in the new one. */
+/**
+ * Moves to a new term. The known leader, the pending responses and the verified index belong to the old term,
+ * so they are cleared.
+ */
 export function enterTerm(context: Context, term: Term, votedFor: MemberId | null): void {
   const { state } = context;
   saveHardState(state, term, votedFor);
@@ -51,7 +57,7 @@ export function enterTerm(context: Context, term: Term, votedFor: MemberId | nul
 
 export function setRole(context: Context, role: Role, reason: string): void {
   context.state.role = role;
-  // Whoever campaigns by transfer says so once it is a candidate.
+  // `campaignByTransfer` sets this flag again after the replica has become a candidate.
   context.state.campaignsByTransfer = false;
   emit(context, { kind: 'role-changed', term: context.state.hardState.term, role, reason });
 }
@@ -64,7 +70,10 @@ export function setLeader(context: Context, leader: MemberId | null): void {
   emit(context, { kind: 'leader-changed', term: state.hardState.term, leader: leader?.id ?? null });
 }
 
-/** Its successor finds what is in the log: a joint configuration it finishes, learners stay learners. */
+/**
+ * Ends this leader's membership change when it steps down. The next leader sees only the log: it completes a
+ * joint configuration, and leaves learners as learners.
+ */
 function supersedeChange(context: Context): void {
   const { state } = context;
   state.timers.membership = null;

@@ -4,12 +4,15 @@ import type { Index } from '../log/entry.ts';
 import type { RaftState } from '../state.ts';
 
 /**
- * A replica whose disk, or whose state machine, stands still while the rest of it goes on, or whose disk is nearly full
- * (replication/disk-space.ts). It stays away from campaigns until that is over. What a leader does about it stands in
- * stalled-leader.ts.
+ * Tracks whether the replica is stalled: its storage or state machine has stopped making progress while the
+ * process keeps running, or its disk is nearly full (replication/disk-space.ts). A stalled replica avoids
+ * campaigning until it recovers. See stalled-leader.ts for what a stalled leader does.
  */
 
-/** In patiences: after that long, the last hand-over is forgotten. */
+/**
+ * The transfer backoff is reset once this many backoff periods have passed since the last leadership
+ * transfer.
+ */
 const FORGOTTEN_AFTER = 16;
 
 export function isStalled({ stall }: RaftState): boolean {
@@ -54,14 +57,17 @@ function goOn(state: RaftState): void {
   state.timers.stall = null;
 }
 
-/** When it stands still, and when it begins to lead though it does. */
+/**
+ * Starts the timer after which a stalled leader tries to transfer leadership. Called when a stall begins, and
+ * when a stalled replica becomes leader.
+ */
 export function watchStall(state: RaftState): void {
   const { stall, timers, now } = state;
   if (state.role !== 'leader' || !isStalled(state)) return;
   const { transferredAt } = stall;
   if (transferredAt !== null && now - transferredAt > FORGOTTEN_AFTER * stall.patienceMs)
     stall.patienceMs = 0;
-  // Right after it was elected, or its clock jumped, nobody knows who is there.
+  // Right after an election or a clock jump, the leader does not know yet which peers are reachable.
   const untilHeardMs = state.quorumConfirmedAt === null ? state.options.electionTimeoutMaxMs : 0;
   timers.stall ??= now + Math.max(stall.patienceMs, untilHeardMs);
 }
@@ -70,7 +76,10 @@ export function describeHandicap(what: Handicap): string {
   return what === 'disk-space' ? 'its disk is nearly full' : `its ${what} stands still`;
 }
 
-/** The first entry that was handed over to the disk and is not known to be on it; null when there is none. */
+/**
+ * Returns the index of the first entry that was submitted to the storage and is not yet durable, or null if
+ * there is none.
+ */
 export function firstOwed({ writes }: RaftState): Index | null {
   return writes.find(({ appendFrom }) => appendFrom !== null)?.appendFrom ?? null;
 }

@@ -13,23 +13,30 @@ import { describeHandicap, firstOwed, isStalled } from './stall.ts';
 import type { StallState } from './state.ts';
 
 /**
- * The heartbeats of a leader that stands still keep others from campaigning, and nothing that needs it gets done, possibly
- * for ever (hashicorp/raft issue 503). So it hands over, to somebody who is known not to have the same trouble: with a
- * disk that hangs, to a peer that made durable what the own disk still owes; with one that is nearly full, to a peer whose disk
- * has room. If there is nobody, or the others are no quorum without a disk that hangs, and so could not even elect one of
- * them, to lead badly is better than not to be led: it goes on and says so.
+ * A stalled leader keeps sending heartbeats, which stop the followers from campaigning, so the cluster could
+ * make no progress indefinitely (hashicorp/raft issue 503). The leader therefore transfers leadership to a
+ * peer that is known not to have the same problem:
  *
- * Unless they lack entries, or a snapshot, that only the disk that hangs would give: then nothing that it proposes can reach
- * them, and nobody can ever be shown to be fit. It steps down, and they elect the one whose log is the longest among them.
+ * - If its storage is stalled, to a peer that has persisted an entry that the leader is still waiting to
+ *   persist.
+ * - If its disk is nearly full, to a peer that reports free space.
  *
- * Where all disks are slow, leadership would go in circles. So a replica that handed over for this is more patient
- * the next time, twice as patient each time, until a long time has passed.
+ * There may be no such peer, or the other voters may not form a quorum without this replica, whose stalled
+ * disk could not record a vote for them. A degraded leader is better than none, so the leader then continues
+ * and emits `no-transfer-target`.
+ *
+ * There is one exception. If peers are waiting for entries or a snapshot that must be read from the stalled
+ * disk, no new entry can reach them, so none of them can ever prove that its disk works. The leader then
+ * steps down, and the others elect a replica with the most up-to-date log among them.
+ *
+ * If all disks are slow, leadership would rotate endlessly. So after each such transfer a replica doubles the
+ * time that it waits before the next one. This backoff is reset after a long period without a transfer.
  */
 
-/** In longest election timeouts. */
+/** The maximum transfer backoff, as a multiple of `electionTimeoutMaxMs`. */
 const PATIENCE_MAX = 64;
 
-/** A leader's patience is at its end. */
+/** Handles the stall timer: a leader that is still stalled tries to transfer leadership. */
 export function onStallTimeout(context: Context): void {
   const { state } = context;
   const { stall, timers, options } = state;
@@ -46,7 +53,7 @@ export function onStallTimeout(context: Context): void {
     return;
   }
   if (to === null) {
-    // A leader that was just elected has had no answer yet, and it is no news that nobody said how it is.
+    // A newly elected leader has no heartbeat responses yet, so the lack of a target is not worth reporting.
     if (!stall.told && state.quorumConfirmedAt !== null) {
       emit(context, { kind: 'no-transfer-target', stalled: what });
       stall.told = true;
@@ -54,7 +61,7 @@ export function onStallTimeout(context: Context): void {
     return;
   }
   beMorePatient(state);
-  // Counted from the end of this hand-over, should it go on leading.
+  // If the transfer fails and this replica remains leader, the backoff starts when the transfer times out.
   timers.stall += stall.patienceMs;
   beginLeadershipTransfer(context, to, { thenStepDown: true, reason: describeHandicap(what) });
 }
@@ -75,7 +82,10 @@ function handicapOf({ storageStalled, stateMachineStalled }: StallState): Handic
   return stateMachineStalled ? 'state-machine' : 'disk-space';
 }
 
-/** A state machine that stands still keeps nobody from voting and from writing. */
+/**
+ * Returns whether the other replicas could elect a leader and commit entries after this one steps down. They
+ * always can if only its state machine is stalled, because this replica can still vote and write.
+ */
 function othersCanDoWithout(state: RaftState, what: Handicap): boolean {
   if (what === 'state-machine') return true;
   if (what === 'disk-space') return othersHaveRoom(state);
@@ -85,7 +95,11 @@ function othersCanDoWithout(state: RaftState, what: Handicap): boolean {
   );
 }
 
-/** It has not the trouble that this one has. Without room there is nothing to be owed: then room alone decides. */
+/**
+ * Returns whether the peer is known not to share the leader's disk problem. A leader with a nearly full disk
+ * appends no entries and may have no pending write to compare, so in that case free space alone decides,
+ * provided that a quorum of peers has it.
+ */
 function isWell(state: RaftState, progress: Progress): boolean {
   const { storageStalled, diskNearlyFull } = state.stall;
   if (diskNearlyFull && !saysItHasRoom(progress)) return false;
@@ -94,11 +108,15 @@ function isWell(state: RaftState, progress: Progress): boolean {
 }
 
 /**
- * Whether its disk did what the own one still has to do. What a leader owes are entries of its own term, as its vote was
- * durable before it led and writes end in order; and they leave for the peers in the drain that hands over the own write.
- * So they were made durable over there since the oldest unfinished write. No clock is asked: this stands where the
- * process stood still meanwhile, and nobody has to acknowledge anything again. `durable.index` would not do, as a
- * snapshot that is stored raises it.
+ * Returns whether the peer has persisted an entry that the leader's storage is still writing, which shows
+ * that the peer's disk worked after the leader's disk stalled.
+ *
+ * A leader's pending entries all belong to its own term, because its vote was durable before it became leader
+ * and writes complete in order. It sends them to its peers in the same `takeEffects()` call that issues its
+ * own write. So the peer must have persisted the entry after the leader's oldest unfinished write began.
+ *
+ * The argument uses no clock, so it holds even if the process was paused, and needs no new acknowledgement.
+ * `durable.index` cannot replace the pending index, because storing a snapshot also raises it.
  */
 function holdsWhatIsOwed(state: RaftState, { matchIndex }: Progress): boolean {
   const owed = firstOwed(state);

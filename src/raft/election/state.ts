@@ -1,31 +1,39 @@
 import type { MemberId, RequestId } from '../identity.ts';
 
-/** What the core remembers of handing over, and of why it should. */
+/** The core's state for leadership transfers and for the stalls that trigger them. */
 
-/** A leader's handing over of its leadership, from the moment it takes no more proposals; see leadership-transfer.ts. */
+/**
+ * A leadership transfer in progress, during which the leader accepts no proposals; see
+ * leadership-transfer.ts.
+ */
 export interface OngoingLeadershipTransfer {
   readonly leadershipTransferId: RequestId;
   readonly to: MemberId;
-  /** It steps down as soon as the TimeoutNow is out: it stands in the way itself. */
+  /**
+   * Whether the leader steps down as soon as it has sent TimeoutNow. Set when the leader itself is stalled.
+   */
   readonly thenStepDown: boolean;
-  /** The TimeoutNow is out. */
+  /** Whether TimeoutNow has been sent. */
   sent: boolean;
 }
 
-/** What of this replica stands still; see stall.ts. */
+/** Records which parts of this replica have stopped making progress; see stall.ts. */
 export interface StallState {
-  /** A write waits for it for too long. */
+  /** A storage write has been pending for too long. */
   storageStalled: boolean;
-  /** A command is being applied for too long. */
+  /** The state machine has been applying one command for too long. */
   stateMachineStalled: boolean;
-  /** Less room is left on the disk than is kept in reserve. */
+  /** The free disk space is below the configured reserve. */
   diskNearlyFull: boolean;
-  /** Of entries that are taken nevertheless; see replication/disk-space.ts. */
+  /**
+   * The bytes of entries that may still be accepted while the disk is nearly full; see
+   * replication/disk-space.ts.
+   */
   spareBytes: number;
-  /** How long it goes on leading once it stands still. */
+  /** How long a stalled leader waits before it tries to transfer leadership. */
   patienceMs: number;
   transferredAt: number | null;
-  /** It was told that nobody is fit to take over. */
+  /** Whether `no-transfer-target` has already been emitted for the current stall. */
   told: boolean;
 }
 

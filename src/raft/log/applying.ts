@@ -7,7 +7,10 @@ import type { Index } from './entry.ts';
 import { firstCachedIndex, lastWithin } from './log.ts';
 import { trimCache } from './log-changes.ts';
 
-/** The log is known to be committed up to `index`, and to be the cluster's up to there. */
+/**
+ * Advances the commit index. The caller guarantees that the local log holds the committed entries up to
+ * `index`.
+ */
 export function advanceCommitIndex(context: Context, index: Index): void {
   const { state } = context;
   if (index > state.settledIndex) state.settledIndex = index;
@@ -19,8 +22,10 @@ export function advanceCommitIndex(context: Context, index: Index): void {
 }
 
 /**
- * One range at a time, so that a slow state machine is not buried. A range is either all cached or all
- * durable: what is evicted can be read from the storage, what is not durable is nowhere but here.
+ * Issues the next range of committed entries to apply. Only one range is outstanding at a time, so a slow
+ * state machine is not overloaded. Each range is entirely cached or entirely durable, so it can be read from
+ * one source: evicted entries are only in the storage, and entries that are not durable are only in the
+ * cache.
  */
 export function issueApply(context: Context): void {
   const { state } = context;
@@ -28,21 +33,22 @@ export function issueApply(context: Context): void {
   if (applyingIndex > appliedIndex || commitIndex <= appliedIndex) return;
   const from = appliedIndex + 1;
   if (from <= log.floorIndex) {
-    throw new InvariantViolation(
-      `entry ${from} is to be applied, but the log begins after ${log.floorIndex}`,
-    );
+    throw new InvariantViolation(`cannot apply entry ${from}: the log begins after ${log.floorIndex}`);
   }
   let to = from + options.applyEntriesMax - 1;
   if (to > commitIndex) to = commitIndex;
   const firstCached = firstCachedIndex(log);
-  // What is not cached is of unknown size: whoever reads it does so in pieces of `applyBytesMax`.
+  // The size of uncached entries is unknown here, so the embedder reads them in batches of `applyBytesMax`.
   if (from >= firstCached) to = lastWithin(log, { from, to, bytesMax: options.applyBytesMax });
   else if (to >= firstCached) to = firstCached - 1;
   state.applyingIndex = to;
   context.effects.push({ kind: 'apply', from, to });
 }
 
-/** The state machine finished everything up to `index`. Anything but what was handed out is no news. */
+/**
+ * Records that the state machine has applied all entries up to `index`. An index outside the issued range is
+ * ignored.
+ */
 export function onApplied(context: Context, index: Index): void {
   const { state } = context;
   if (state.restoring !== null) return;
@@ -52,7 +58,7 @@ export function onApplied(context: Context, index: Index): void {
   trimCache(state);
 }
 
-/** The state machine holds what the snapshot up to `index` holds. */
+/** Records that the state machine has been restored from the snapshot at `index`. */
 export function onRestored(context: Context, index: Index): void {
   const { state } = context;
   if (state.restoring === null || index !== state.restoring.index) return;

@@ -2,15 +2,17 @@ import type { RaftState } from '../state.ts';
 import { heldAfter } from './log.ts';
 
 /**
- * What waits for the own disk: entries in writes that were issued and are not durable, and those of the next
- * write. All of it is in memory, in the storage's queue or in the cache, whatever became of the log meanwhile: an
- * entry that was cut again is still being written. So it is counted by what was handed out and what came back,
- * two sums that only grow, and not by the log's ends.
+ * Returns the size of the write backlog: the entries in issued writes that are not yet durable, plus those
+ * queued for the next write. They all occupy memory, in the storage's queue or in the cache, even if the log
+ * has been truncated since. So the backlog is computed from two running totals, bytes issued and bytes
+ * persisted, and not from log indexes.
  *
- * Whoever adds to the log asks first, be it a leader's proposal or a follower's append (`proposals.ts`,
- * `replication/append-entries.ts`). The window of one well-behaved leader never fills it. But a leader's slow disk may be
- * left behind by two fast followers, which commit without it (dissertation 10.2.1); a follower whose disk hangs
- * gets a little more from each of a sequence of leaders; and a peer need not be well-behaved.
+ * Both the leader (`proposals.ts`) and the follower (`replication/append-entries.ts`) check the backlog
+ * before they append. The flow-control window of one correct leader never fills it, but three things can:
+ *
+ * - Two fast followers can commit entries without a leader whose disk is slow (dissertation 10.2.1).
+ * - A follower with a stalled disk receives more entries from each successive leader.
+ * - A peer can ignore flow control.
  */
 export function backlogBytes(state: RaftState): number {
   const { issuedBytes, persistedBytes, unissued, log } = state;
@@ -18,7 +20,10 @@ export function backlogBytes(state: RaftState): number {
   return issuedBytes - persistedBytes + (appendFrom === null ? 0 : heldAfter(log, appendFrom - 1));
 }
 
-/** How many more bytes may wait. With nothing waiting anything may, or one great entry could never be taken. */
+/**
+ * Returns how many more bytes the write backlog can take. An empty backlog accepts any size, because
+ * otherwise an entry larger than the limit could never be written.
+ */
 export function backlogRoom(state: RaftState): number {
   const backlog = backlogBytes(state);
   return backlog === 0 ? Number.POSITIVE_INFINITY : state.options.diskBacklogBytesMax - backlog;

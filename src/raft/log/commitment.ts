@@ -6,10 +6,10 @@ import type { Index } from './entry.ts';
 import { ownMatchIndex } from './promises.ts';
 
 /**
- * The leader's rule of commitment: an index is committed once a quorum holds it durably *and its entry is
+ * The leader's commit rule: an index is committed once a quorum has stored it durably *and its entry is
  * of the leader's own term*; everything before it is then committed with it (paper 5.4.2).
  *
- * Why the own term (paper, figure 8; `*` marks the leader, the numbers are terms):
+ * Why the term matters (paper, figure 8; `*` marks the leader, the numbers are terms):
  *
  *          (a)      (b)      (c)        (d)      (e)
  *     S1  *1 2      1 2     *1 2 4      1 3     *1 2 4
@@ -22,7 +22,7 @@ import { ownMatchIndex } from './promises.ts';
  * term 3 is later, could still win S2, S3 and S4 and overwrite it (d). Once an entry of term 4 is on a
  * majority (e), S5 cannot win any more, and the 2 before it is as safe as the 4.
  *
- * The leader's own log counts like any other, with what is durable of it; a quorum of others may commit
+ * Only the durable part of the leader's log counts, as for any follower. A quorum of followers may commit
  * an entry that the leader's own disk does not hold yet (dissertation 10.2.1).
  */
 export function quorumCommitIndex(state: RaftState): Index {
@@ -32,6 +32,6 @@ export function quorumCommitIndex(state: RaftState): Index {
     }
     return sameMember(member, state.self) ? ownMatchIndex(state) : 0;
   });
-  // Entries of the leader's term are those from its first one on.
+  // The entries of the leader's term are exactly those from termStartIndex on.
   return stored >= state.termStartIndex && stored > state.commitIndex ? stored : state.commitIndex;
 }

@@ -8,48 +8,52 @@ import { termAt } from './log.ts';
 import { type SnapshotMeta, sameSnapshot } from './snapshot.ts';
 
 /**
- * Log compaction (paper 7, dissertation 5.1): what a durable snapshot covers need not be in the log. How far
- * the log is really cut off is derived anew at each drain from what the embedder wants kept and from who
- * needs more, so a compaction that had to wait for somebody is made up for once nobody needs it.
+ * Log compaction (paper 7, dissertation 5.1): entries that a durable snapshot covers can be removed from the
+ * log. Every `takeEffects()` call recomputes the compaction point from what the embedder wants to keep and
+ * what lagging peers still need. A compaction that was held back for a peer therefore resumes once that peer
+ * no longer needs the entries.
  */
 
 export function snapshotTaken(context: Context, meta: SnapshotMeta, keepFrom: Index): void {
   const { state } = context;
   const known = state.snapshot?.index ?? 0;
-  // A leader's snapshot came meanwhile: this one is no news.
+  // A newer snapshot arrived from the leader in the meantime, so ignore this one.
   if (meta.index < known) return;
-  // One of the same entry takes the place of one that the disk damaged: the same state, if perhaps in other bytes.
+  // A snapshot at the same index replaces a damaged one. It holds the same state, though its bytes may
+  // differ.
   if (state.snapshot === null || !sameSnapshot(meta, state.snapshot)) {
     checkTaken(state, meta);
     state.snapshot = meta;
   }
-  // One that was found at the opening is told again: the crash may have come between it and its floor.
+  // The embedder also reports the snapshot that it found at startup, because a crash may have occurred
+  // between storing that snapshot and compacting the log.
   if (keepFrom > state.keepFrom) state.keepFrom = keepFrom;
 }
 
-/** Moves the floor to where nobody needs anything before it. */
+/** Advances the floor (compaction point) past all entries that are no longer needed. */
 export function compact(context: Context): void {
   const { state } = context;
   const { snapshot, keepFrom, log, appliedIndex, settledIndex, commitIndex } = state;
   if (snapshot === null || keepFrom - 1 <= log.floorIndex) return;
-  // Above the settled index this log may hold other entries than the snapshot does; above the applied index
-  // are ranges to be applied.
+  // Above settledIndex the log may differ from the entries that the snapshot covers. Entries above
+  // appliedIndex must still be applied.
   const wanted = Math.min(keepFrom - 1, snapshot.index, appliedIndex, settledIndex);
   const index = keptBack(state, wanted, snapshot.index - state.options.snapshotPinnedEntriesMax);
   if (index <= log.floorIndex) return;
   const term = termAt(log, index);
   if (term === null || index > commitIndex) {
     throw new InvariantViolation(
-      `compaction up to ${index}, in a log of ${log.floorIndex}..${log.lastIndex}, committed to ${commitIndex}`,
+      `cannot compact up to ${index}: the log spans ${log.floorIndex}..${log.lastIndex} and is committed up to ${commitIndex}`,
     );
   }
   moveFloor(context, { index, term, configuration: configurationAt(state, index) });
 }
 
 /**
- * A peer that is receiving a snapshot goes on with the entries after it. While it gets further, with the one or
- * with the others, they are kept, or it would begin anew with every snapshot taken; unless it is so far behind,
- * below `least`, that keeping them costs more than another snapshot.
+ * Lowers the `wanted` compaction point to keep the entries that a peer needs after the snapshot it is
+ * receiving. Without them, the peer would have to start over with each new snapshot. The entries are kept
+ * while the peer makes progress on the snapshot or on the entries after it, unless it is behind `minIndex`,
+ * where keeping them costs more than sending another snapshot.
  */
 function keptBack({ progress, now, options }: RaftState, wanted: Index, least: Index): Index {
   let index = wanted;
@@ -65,18 +69,23 @@ function keptBack({ progress, now, options }: RaftState, wanted: Index, least: I
   return index;
 }
 
-/** A snapshot of what is not committed, or with another membership than the cluster's, must never be used. */
+/**
+ * Throws if a local snapshot covers uncommitted entries, or if its term or configuration differs from the
+ * log's.
+ */
 function checkTaken(state: RaftState, { index, term, configuration }: SnapshotMeta): void {
   const { commitIndex, settledIndex, log } = state;
   if (index > commitIndex) {
-    throw new InvariantViolation(`a snapshot of entry ${index}, committed is only ${commitIndex}`);
+    throw new InvariantViolation(
+      `the snapshot covers entry ${index}, but the commit index is only ${commitIndex}`,
+    );
   }
   if (index > settledIndex || index < log.floorIndex) return;
   const own = termAt(log, index);
   const inForce = configurationAt(state, index);
   if (own !== term || inForce.id !== configuration.id) {
     throw new InvariantViolation(
-      `a snapshot of ${index}/${term} with configuration ${configuration.id}, ` +
+      `the snapshot is at ${index}/${term} with configuration ${configuration.id}, ` +
         `but the log holds ${index}/${own} with configuration ${inForce.id}`,
     );
   }

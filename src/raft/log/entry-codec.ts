@@ -4,8 +4,8 @@ import type { ConfigurationEntry, Entry, Index, Term } from './entry.ts';
 import { payloadEntry } from './payload-entry.ts';
 
 /**
- * The bytes of an entry's payload, on the wire and on disk: a command is its own bytes (never copied), and so
- * is what concerns a session; a no-op is nothing, a configuration is JSON. Kind, index and term travel beside.
+ * Encodes an entry's payload for the wire and the disk. Command and session payloads are returned without
+ * copying, a no-op is empty, and a configuration is JSON. The kind, index and term are encoded separately.
  */
 export function encodeEntryPayload(entry: Entry): Uint8Array {
   switch (entry.kind) {
@@ -20,26 +20,29 @@ export function encodeEntryPayload(entry: Entry): Uint8Array {
 }
 
 /**
- * The entry that `bytes` hold. A command's payload is a view of `bytes`, not a copy.
+ * Decodes an entry from its payload. A command's payload is a view of `bytes`, not a copy.
  *
- * @throws MalformedEntry when they hold no entry of this kind; `reason` says why.
+ * @throws MalformedEntry if `bytes` is not a valid entry of this kind; its `reason` gives the cause.
  */
 export function decodeEntryPayload(kind: Entry['kind'], index: Index, term: Term, bytes: Uint8Array): Entry {
-  if (!Number.isSafeInteger(index) || index < 1) throw new MalformedEntry(`index ${index} is not 1 or more`);
-  if (!Number.isSafeInteger(term) || term < 1) throw new MalformedEntry(`term ${term} is not 1 or more`);
+  if (!Number.isSafeInteger(index) || index < 1)
+    throw new MalformedEntry(`index ${index} is not a positive integer`);
+  if (!Number.isSafeInteger(term) || term < 1)
+    throw new MalformedEntry(`term ${term} is not a positive integer`);
   switch (kind) {
     case 'command':
     case 'session':
       return payloadEntry(kind, index, term, bytes);
     case 'noop':
-      if (bytes.length > 0) throw new MalformedEntry(`a no-op with ${bytes.length} bytes of payload`);
+      if (bytes.length > 0)
+        throw new MalformedEntry(`a no-op must be empty, but has ${bytes.length} bytes of payload`);
       return { kind, index, term };
     case 'configuration':
       return { kind, index, term, ...parseConfiguration(bytes) };
   }
 }
 
-/** Bytes that are no entry. */
+/** Thrown when bytes cannot be decoded as a log entry. */
 export class MalformedEntry extends Error {
   readonly code = 'KONTIKI_MALFORMED_ENTRY';
   readonly reason: string;
@@ -51,9 +54,9 @@ export class MalformedEntry extends Error {
 }
 
 /**
- * Checks that a value parsed from JSON is a configuration, and rebuilds it.
+ * Validates a configuration that was parsed from JSON, and returns a copy of it.
  *
- * @throws MalformedEntry
+ * @throws MalformedEntry if the value is not a valid configuration.
  */
 export function parseConfigurationValue(value: unknown, where: string): Configuration {
   const fields = recordOf(value, where, ['id', 'voters', 'outgoing', 'learners', 'retired']);
@@ -66,7 +69,10 @@ export function parseConfigurationValue(value: unknown, where: string): Configur
   };
 }
 
-/** The configuration with its keys in one fixed order, so that equal configurations are equal bytes. */
+/**
+ * Copies the configuration with its keys in a fixed order, so that equal configurations encode to equal
+ * bytes.
+ */
 export function plainConfiguration(configuration: Configuration): Configuration {
   return {
     id: configuration.id,
@@ -105,7 +111,7 @@ function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(decoder.decode(bytes));
   } catch (cause) {
-    throw new MalformedEntry('a configuration that is not JSON in UTF-8', { cause });
+    throw new MalformedEntry('the configuration is not valid UTF-8 JSON', { cause });
   }
 }
 
@@ -157,15 +163,15 @@ function recordOf<Key extends string>(
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new MalformedEntry(`${where} is not an object`);
   }
-  // An unknown key is meaning that this version would lose, so it is refused rather than ignored.
+  // Refuse unknown keys. Ignoring them would silently lose information that this version does not understand.
   const unknown = Object.keys(value).filter((key) => !(keys as readonly string[]).includes(key));
-  if (unknown.length > 0) throw new MalformedEntry(`${where} has unknown ${unknown.join(', ')}`);
+  if (unknown.length > 0) throw new MalformedEntry(`${where} has unknown keys: ${unknown.join(', ')}`);
   return value as Record<Key, unknown>;
 }
 
 function stringOf(value: unknown, where: string, pattern: RegExp): string {
   if (typeof value !== 'string' || !pattern.test(value)) {
-    // Not quoted when it is an object: nested deep enough, that is more than the stack holds.
+    // Do not stringify objects: a deeply nested one would overflow the stack.
     const found = typeof value === 'object' && value !== null ? 'an object' : JSON.stringify(value);
     throw new MalformedEntry(`${where} is ${found ?? 'missing'}`);
   }

@@ -1,7 +1,7 @@
 import type { Entry } from './entry.ts';
 import { encodeEntryPayload } from './entry-codec.ts';
 
-/** Bytes of an entry on the way and on the disk: its payload and a fixed cost for the rest. */
+/** Returns the size of an entry on the wire and on disk: its payload plus a fixed overhead. */
 export function entryBytes(entry: Entry): number {
   switch (entry.kind) {
     case 'command':
@@ -15,24 +15,29 @@ export function entryBytes(entry: Entry): number {
 }
 
 /**
- * What Node takes for an entry beyond `entryBytes`: the objects around its bytes, and what they came in. It is the most that
- * `npm run bench -- memory` shows; where many came together it is half of that. Without it twenty small ones would count as one.
+ * The memory that Node uses per entry in addition to `entryBytes`, for the objects that wrap the payload and
+ * the buffer that it arrived in. This is the highest value that `npm run bench -- memory` shows; entries that
+ * arrive in batches use half as much. Without it, the memory used by small entries would be underestimated
+ * about twentyfold.
  */
 export const HELD_OVERHEAD_BYTES = 448;
 
-/** Bytes of an entry in memory. */
+/** Returns the estimated memory use of an entry. */
 export function heldBytes(entry: Entry): number {
   return HELD_OVERHEAD_BYTES + entryBytes(entry);
 }
 
-/** The same for a command that is no entry yet. */
+/** Returns the estimated memory use of a command once it has become an entry. */
 export function heldCommandBytes(payload: Uint8Array): number {
   return HELD_OVERHEAD_BYTES + ENTRY_OVERHEAD_BYTES + payload.length;
 }
 
 const ENTRY_OVERHEAD_BYTES = 16;
 
-/** Asked several times for each entry, and found by encoding it, which is not cheap with many members. */
+/**
+ * Caches the encoded size of configuration entries. The size is needed several times per entry, and encoding
+ * a large configuration is expensive.
+ */
 const configurations = new WeakMap<Entry, number>();
 
 function configurationBytes(entry: Entry): number {

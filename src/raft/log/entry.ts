@@ -1,14 +1,14 @@
 import type { ClusterId } from '../identity.ts';
 import type { Configuration } from '../membership/configuration.ts';
 
-/** 0 before the first election; 1, 2, 3, ... after. */
+/** A Raft term. Terms start at 1; 0 means that no election has happened yet. */
 export type Term = number;
-/** 1, 2, 3, ...; 0 stands before the first entry. */
+/** A log index. The first entry has index 1; 0 is the position before it. */
 export type Index = number;
 
 export type Entry = CommandEntry | SessionEntry | NoopEntry | ConfigurationEntry;
 
-/** A command of the user's state machine, already encoded. The bytes are never changed. */
+/** An entry that holds an encoded command for the user's state machine. The payload is never modified. */
 export interface CommandEntry {
   readonly kind: 'command';
   readonly index: Index;
@@ -17,8 +17,8 @@ export interface CommandEntry {
 }
 
 /**
- * What concerns the sessions of clients (dissertation 6.3), encoded by the embedder. It is opaque here: the core
- * orders and keeps it like a command, and never looks inside.
+ * An entry for client sessions (dissertation 6.3), encoded by the embedder. The core replicates it like a
+ * command and never inspects its payload.
  */
 export interface SessionEntry {
   readonly kind: 'session';
@@ -27,14 +27,20 @@ export interface SessionEntry {
   readonly payload: Uint8Array;
 }
 
-/** Opens each term (dissertation 6.4, step 1), and serves as the barrier of a read through the log. */
+/**
+ * An empty entry. A leader appends one at the start of its term (dissertation 6.4, step 1), and reads that go
+ * through the log use one as a barrier.
+ */
 export interface NoopEntry {
   readonly kind: 'noop';
   readonly index: Index;
   readonly term: Term;
 }
 
-/** A configuration, in force as soon as it is appended. Entry 1 of every log is one, with the cluster's id. */
+/**
+ * A configuration entry, which takes effect as soon as it is appended. Entry 1 of every log is a
+ * configuration entry and carries the cluster id.
+ */
 export interface ConfigurationEntry {
   readonly kind: 'configuration';
   readonly index: Index;
@@ -43,13 +49,16 @@ export interface ConfigurationEntry {
   readonly configuration: Configuration;
 }
 
-/** Entries `firstIndex` up to the next run's `firstIndex` (or the log's end) all have `term`. */
+/**
+ * A run of consecutive entries with the same term, from `firstIndex` to the start of the next run or the end
+ * of the log.
+ */
 export interface TermRun {
   readonly term: Term;
   readonly firstIndex: Index;
 }
 
-/** The runs of consecutive entries. */
+/** Groups consecutive entries into runs of equal term. */
 export function runsOf(entries: readonly Entry[]): TermRun[] {
   const runs: TermRun[] = [];
   for (const { term, index } of entries) {

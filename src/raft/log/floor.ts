@@ -8,13 +8,14 @@ import { dropPrefix, reset, termAt } from './log.ts';
 import { issueWrite, tellConfiguration } from './log-changes.ts';
 
 /**
- * Where the log begins. A floor moves only to where a snapshot that reaches at least as far is durable: up to
- * there nothing is needed of the log any more, except the configuration in force.
+ * The floor is the log's compaction point: the log begins after it. The floor only moves to an index that a
+ * durable snapshot covers. Up to that index, only the configuration in effect is still needed from the log.
  */
 
 /**
- * The log begins after `floor` from now on. If it holds that very entry, what follows it stays; if it holds
- * another in its place, or ends before, nothing of it can be relied upon, and nothing of it stays.
+ * Makes the log begin after `floor`, the new compaction point. If the log contains an entry with that index
+ * and term, the later entries are kept. Otherwise the entire log is discarded, because none of it can be
+ * trusted (paper, figure 13).
  */
 export function moveFloor(
   context: Context,
@@ -24,7 +25,7 @@ export function moveFloor(
   const { log } = state;
   const { index, term, configuration } = floor;
   const before = currentConfiguration(state);
-  // What memory holds now must lie on the disk before the floor: afterwards it could not be appended there.
+  // Issue pending entries before the write that moves the floor, because they could not be appended after it.
   issueWrite(context);
   const isHeld = termAt(log, index) === term;
   if (isHeld) {
@@ -43,7 +44,10 @@ export function moveFloor(
   if (currentConfiguration(state).id !== before.id) tellConfiguration(context, false);
 }
 
-/** Tells the storage the floor that memory has. Everything before it must have been issued. */
+/**
+ * Issues a write that records the in-memory floor (compaction point) in the storage, after any earlier
+ * pending changes.
+ */
 export function issueFloor(context: Context): void {
   const { state } = context;
   issueWrite(context);
@@ -61,13 +65,14 @@ export function issueFloor(context: Context): void {
 }
 
 /**
- * What a snapshot covers survives a crash from the moment the snapshot does, whether the floor's write and
- * those before it are durable or not: an open that finds a snapshot ahead of the log, or another term at its
- * index, replaces the log by it (start.ts).
+ * Updates the durable index for a new floor (compaction point) at `index`. The entries that a snapshot covers
+ * survive a crash as soon as the snapshot is durable, even if the floor write and earlier writes are not. If
+ * startup finds a snapshot that is ahead of the log or conflicts with it, the snapshot replaces the log
+ * (start.ts).
  *
- * A write under way still claims what it appends beyond the floor, if the log goes on there. If it does not,
- * the entries it claims are not in this log any more, so it claims no more than the floor: the ABA race of
- * `truncateFrom`.
+ * If the log matched the snapshot, an in-flight write still makes its entries beyond the floor durable. If
+ * the log was discarded, those entries are no longer in it, so the write must not advance the durable index
+ * past the floor. This is the same ABA race as in `truncateFrom`.
  */
 function noteSnapshotDurable(state: RaftState, index: Index, isHeld: boolean): void {
   const { durable, writes } = state;

@@ -8,16 +8,17 @@ import type { Entry, Index } from './entry.ts';
 import { append, cachedRange, evict, heldBetween, type LogState, lastWithin, truncate } from './log.ts';
 
 /**
- * Everything that changes what must be persisted, and the way it becomes durable. Memory goes ahead;
- * one write per drain carries whatever changed since the last; `durable` follows with `persisted`.
+ * All changes to the hard state and the log go through this file. The in-memory state changes first. Each
+ * `takeEffects()` call then issues a write with everything that changed since the last one, and
+ * `state.durable` advances when the embedder calls `persisted`.
  */
 
 export function saveHardState(state: RaftState, term: number, votedFor: MemberId | null): void {
   const { hardState } = state;
   if (term < hardState.term || (term === hardState.term && hardState.votedFor !== null)) {
     throw new InvariantViolation(
-      `the hard state cannot go from term ${hardState.term}, vote ${hardState.votedFor?.id ?? 'none'}` +
-        ` to term ${term}, vote ${votedFor?.id ?? 'none'}: a term never falls and its vote never changes`,
+      `cannot change the hard state from term ${hardState.term}, vote ${hardState.votedFor?.id ?? 'none'}` +
+        ` to term ${term}, vote ${votedFor?.id ?? 'none'}: the term must not decrease, and a vote must not change within a term`,
     );
   }
   state.hardState = {
@@ -28,14 +29,17 @@ export function saveHardState(state: RaftState, term: number, votedFor: MemberId
   unissuedWrite(state).hardState = true;
 }
 
-/** Of entries that the disk lost; null once nothing is missing any more. */
+/**
+ * Records in the hard state how far the entries lost by the disk may reach. Pass null once no entries are
+ * missing.
+ */
 export function noteMissing(state: RaftState, missing: MissingEntries | null): void {
   const { term, votedFor } = state.hardState;
   state.hardState = missing === null ? { term, votedFor } : { term, votedFor, missing };
   unissuedWrite(state).hardState = true;
 }
 
-/** Appends the next entry. A configuration is in force from here on (dissertation 4.1). */
+/** Appends the next entry. A configuration entry takes effect immediately (dissertation 4.1). */
 export function appendEntry(context: Context, entry: Entry): void {
   const { state } = context;
   append(state.log, entry);
@@ -47,12 +51,15 @@ export function appendEntry(context: Context, entry: Entry): void {
 }
 
 /**
- * Removes every entry from `index` on, and with them the configurations they brought.
+ * Removes the entry at `index` and all later ones, and rolls back any configurations among them.
  *
- * Nothing at or above `index` counts as durable from here on, and no write already under way may claim
- * so when it completes. Otherwise (the ABA race): entries 5, 6 of term 1 are being written; a leader of
- * term 2 replaces them by its own 5, 6; the first write completes; and index 6 is acknowledged to the
- * leader of term 2, whose entry 6 is not on this disk.
+ * No index at or above `index` counts as durable afterwards, and no write that is already in flight may mark
+ * one as durable when it completes. Otherwise this ABA race is possible:
+ *
+ * 1. Entries 5 and 6 of term 1 are being written.
+ * 2. The leader of term 2 replaces them with its own entries 5 and 6.
+ * 3. The first write completes.
+ * 4. The follower acknowledges index 6 to the leader of term 2, whose entry 6 is not on its disk.
  */
 export function truncateFrom(context: Context, index: Index): void {
   const { state } = context;
@@ -69,7 +76,8 @@ export function truncateFrom(context: Context, index: Index): void {
 
   const unissued = unissuedWrite(state);
   const { appendFrom } = unissued;
-  // Entries from `appendFrom` on are in no write yet, so removing only some of those cuts nothing.
+  // Entries from `appendFrom` on have not been issued yet, so removing only those needs no truncation in the
+  // storage.
   if (appendFrom === null || index < appendFrom) {
     if (unissued.cutFrom === null || index < unissued.cutFrom) unissued.cutFrom = index;
   }
@@ -77,15 +85,20 @@ export function truncateFrom(context: Context, index: Index): void {
   emit(context, { kind: 'log-truncated', term: state.hardState.term, from: index });
 }
 
-/** Of a damaged log the disk may hold more, behind what is missing. */
+/**
+ * Truncates the stored log to the end of the in-memory log. A damaged log can have more entries on disk,
+ * after the missing ones.
+ */
 export function cutBeyondEnd(state: RaftState): void {
   unissuedWrite(state).cutFrom = state.log.lastIndex + 1;
 }
 
 /**
- * Turns what changed since the last write into one write effect; into several where it is large. A storage keeps a write as a
- * whole, and reads it as a whole for whoever needs one entry of it. The first brings the cut, so whatever of them a crash
- * leaves is a log that smaller messages would have left.
+ * Issues the changes since the last write as one write effect, or as several if they are large. Large writes
+ * are split because a storage keeps each write as a unit and must read all of it to return one entry.
+ *
+ * The first write carries the truncation. So any prefix of the writes that survives a crash is a log that
+ * smaller AppendEntries messages could also have produced.
  */
 export function issueWrite(context: Context): void {
   const { state } = context;
@@ -112,7 +125,10 @@ function lastOfWrite(log: LogState, from: Index): Index {
   return lastWithin(log, { from, to: log.lastIndex, bytesMax: WRITE_BYTES_MAX });
 }
 
-/** Of one write, which has at least one entry: a few messages, and far more than a sync costs. */
+/**
+ * The maximum size of one write, which always holds at least one entry. It fits a few messages, and is large
+ * enough to amortize the cost of a sync.
+ */
 const WRITE_BYTES_MAX = 1024 * 1024;
 
 function issue(
@@ -126,13 +142,15 @@ function issue(
 ): void {
   const entries = appendFrom === null ? [] : cachedRange(state.log, appendFrom, endIndex);
   if (entries === null) {
-    throw new InvariantViolation(`entries from ${appendFrom} left the cache before they were written`);
+    throw new InvariantViolation(
+      `entries from ${appendFrom} were evicted from the cache before they were written`,
+    );
   }
   const writeId = nextRequestId(state);
   if (appendFrom !== null) state.issuedBytes += heldBetween(state.log, appendFrom - 1, endIndex);
   const { issuedBytes } = state;
   state.writes.push({ writeId, appendFrom, endIndex, hardState, issuedBytes });
-  // Nearly all; to spread even nothing takes longer than the rest of this.
+  // Fast path for nearly all writes: even an empty object spread takes longer than the rest of this function.
   if (hardState === null && cutFrom === null) {
     effects.push({ kind: 'write', writeId, entries });
     return;
@@ -147,8 +165,8 @@ function issue(
 }
 
 /**
- * Write `writeId` and all before it are durable. False when nothing was waiting under this id: it was
- * heard before, or it is of another boot.
+ * Records that write `writeId` and all earlier writes are durable. Returns false if no such write is pending,
+ * because it was already reported or belongs to another boot.
  */
 export function markPersisted(state: RaftState, writeId: RequestId): boolean {
   if (writeId.boot !== state.self.boot) return false;
@@ -169,9 +187,14 @@ export function markPersisted(state: RaftState, writeId: RequestId): boolean {
 }
 
 /**
- * Entries not durable are kept, for they are nowhere else; and with them the rest of a range that is being
- * applied, so that it can be had from one place. A leader also keeps what it appended and is not committed, to
- * know its size (`uncommittedBytes`). All three are bounded, and so is the cache.
+ * Evicts old entries from the cache. Three kinds of entry are never evicted:
+ *
+ * - Entries that are not durable, because the cache has the only copy.
+ * - The rest of a range that is being applied and includes such entries, so that it can be read from one
+ *   source.
+ * - On a leader, its own uncommitted entries, whose size `uncommittedBytes` needs.
+ *
+ * Each kind is bounded, so the cache is bounded too.
  */
 export function trimCache(state: RaftState): void {
   const { durable, appliedIndex, applyingIndex, log, options } = state;
@@ -185,12 +208,15 @@ export function trimCache(state: RaftState): void {
 }
 
 /**
- * Of entries that are applied here and that every peer has. The longer they stay the more they cost: a collector of garbage lets go
- * for nothing of what is young, and moves and marks what is not.
+ * The cache limit for entries that are applied locally and stored on every peer. It is small because
+ * short-lived objects are nearly free to garbage-collect, while long-lived ones must be moved and marked.
  */
 const SPARE_BYTES_MAX = 1024 * 1024;
 
-/** The last entry that every peer of a leader holds; whoever does not lead sends none. */
+/**
+ * Returns the last index that every peer of a leader has stored. Returns Infinity on other replicas, which
+ * send no entries.
+ */
 function heldByPeers({ role, progress }: RaftState): Index {
   let index = Number.POSITIVE_INFINITY;
   if (role === 'leader') for (const { matchIndex } of progress) if (matchIndex < index) index = matchIndex;
@@ -198,8 +224,8 @@ function heldByPeers({ role, progress }: RaftState): Index {
 }
 
 /**
- * A leader: the last entry that does not count as uncommitted, be it committed or of another leader. null for
- * everybody else.
+ * Returns the index after which entries count towards `uncommittedBytes`: the last entry that is committed or
+ * was inherited from an earlier leader. Returns null if this replica is not the leader.
  */
 export function lastNotCharged({ role, commitIndex, termStartIndex }: RaftState): Index | null {
   if (role !== 'leader' || termStartIndex === 0) return null;

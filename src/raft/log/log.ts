@@ -3,24 +3,27 @@ import type { Entry, Index, Term, TermRun } from './entry.ts';
 import { entryBytes, HELD_OVERHEAD_BYTES } from './entry-size.ts';
 
 /**
- * The log as the core knows it: every term (as runs), and the recent entries themselves. Old entries
- * live in the storage only, yet each consistency check is answered at once. Nothing here knows of
- * durability; see log-changes.ts for that.
+ * The core's in-memory view of the log: the term of every entry, stored as runs, and a cache of recent
+ * entries. Older entries are only in the storage, but the term runs answer every consistency check without
+ * I/O. Durability is tracked in log-changes.ts.
  */
 export interface LogState {
-  /** Everything up to here is in a snapshot (0: nothing). */
+  /**
+   * The compaction point: a snapshot covers all entries up to this index. It is 0 if the log was never
+   * compacted.
+   */
   floorIndex: Index;
   floorTerm: Term;
   lastIndex: Index;
-  /** Terms of floorIndex + 1 .. lastIndex. */
+  /** The terms of the entries from floorIndex + 1 to lastIndex. */
   runs: TermRun[];
-  /** The recent tail: consecutive entries ending at lastIndex; bounded by `cacheBytesMax`. */
+  /** The most recent entries, consecutive and ending at lastIndex. `cacheBytesMax` bounds their size. */
   cache: Entry[];
   /**
-   * For each cached entry the bytes of everything up to and including it, counted from some beginning; and
-   * `bytesBefore` what lies before the first. Any difference of two is the size of what lies between, so that no
-   * count of a part of the log is kept anywhere, and none can drift. In memory each entry takes a fixed amount more, which
-   * is a matter of indexes.
+   * Prefix sums of entry sizes: for each cached entry, the total bytes up to and including it, from an
+   * arbitrary origin. `bytesBefore` is the sum before the first cached entry. The size of any range is the
+   * difference of two sums, so there are no separate counters that could drift. Memory use adds a fixed
+   * overhead per entry, which follows from the indexes.
    */
   bytesThrough: number[];
   bytesBefore: number;
@@ -30,22 +33,29 @@ export function lastTerm(log: LogState): Term {
   return log.runs[log.runs.length - 1]?.term ?? log.floorTerm;
 }
 
-/** The term of one entry; null below the floor, whose terms are forgotten, and beyond the end. */
+/**
+ * Returns the term of the entry at `index`, or null if the index is below the compaction point or beyond the
+ * end of the log.
+ */
 export function termAt(log: LogState, index: Index): Term | null {
   if (index === log.floorIndex) return log.floorTerm;
   if (index < log.floorIndex || index > log.lastIndex) return null;
   return log.runs[runOf(log, index)]?.term ?? null;
 }
 
-/** Election restriction (paper 5.4.1): the later last term wins, then the longer log. */
+/**
+ * Returns whether a candidate's log is at least as up-to-date as this one (paper 5.4.1): the higher last term
+ * wins, and then the longer log.
+ */
 export function isUpToDate(log: LogState, lastLogIndex: Index, lastLogTerm: Term): boolean {
   const ownTerm = lastTerm(log);
   return lastLogTerm > ownTerm || (lastLogTerm === ownTerm && lastLogIndex >= log.lastIndex);
 }
 
 /**
- * How many of these consecutive entries the log already holds, counted from the first: the next one
- * lies beyond the log's end or conflicts with it. Entries at or below the floor are committed and held.
+ * Returns how many of these consecutive entries, counted from the first, are already in the log. The entry
+ * after them is beyond the end of the log or conflicts with it. Entries at or below the compaction point are
+ * committed, so they count as matching.
  */
 export function countHeld(log: LogState, entries: readonly Entry[]): number {
   const first = entries[0];
@@ -59,18 +69,18 @@ export function countHeld(log: LogState, entries: readonly Entry[]): number {
 }
 
 /**
- * The greatest index up to `index` whose term is not above `term`: the last place where this log may
- * still agree with one that has `term` at `index`, because terms never fall along a log.
+ * Returns the highest position at or below `index` whose term is at most `term`. Terms never decrease along a
+ * log, so this is the last position where this log can match a log that has `term` at `index`.
  *
- * A leader of term 5 probes at index 9, where its term is 2:
+ * For example, a leader of term 5 probes at index 9, where its entry has term 2:
  *
  *     index     1 2 3 4 5 6 7 8 9
  *     leader    1 1 2 2 2 2 2 2 2 5
  *     follower  1 1 1 1 4 4 4 4 4
  *
- * The follower has 4 at 9, but whatever agrees with a 2 or less can end at 4 at the latest, so it hints
- * (4, term 1). The leader applies the same argument to the hint: its last index up to 4 with a term
- * not above 1 is 2, and there the logs agree. One refusal instead of seven.
+ * The follower has term 4 at index 9. Its last entry with a term of at most 2 is at index 4, so it hints
+ * (index 4, term 1). The leader applies the same rule to the hint: its last entry up to index 4 with a term
+ * of at most 1 is at index 2, and there the logs match. This takes one rejection instead of seven.
  */
 export function lastIndexNotAfterTerm(
   log: LogState,
@@ -84,7 +94,7 @@ export function lastIndexNotAfterTerm(
     if (candidate.term <= term) return { index: at, term: candidate.term };
     at = candidate.firstIndex - 1;
   }
-  // What the floor covers is committed, so the logs agree there whatever its term.
+  // Entries up to the compaction point are committed, so the logs match there regardless of its term.
   return { index: log.floorIndex, term: log.floorTerm };
 }
 
@@ -92,12 +102,12 @@ export function firstCachedIndex(log: LogState): Index {
   return log.lastIndex - log.cache.length + 1;
 }
 
-/** One entry if it is cached. */
+/** Returns the entry at `index` if it is cached. */
 export function cachedEntry(log: LogState, index: Index): Entry | undefined {
   return log.cache[index - firstCachedIndex(log)];
 }
 
-/** Entries `from` .. `to` inclusive if all of them are cached, else null. */
+/** Returns the entries `from` to `to` inclusive, or null unless all of them are cached. */
 export function cachedRange(log: LogState, from: Index, to: Index): Entry[] | null {
   const first = firstCachedIndex(log);
   if (from < first || to > log.lastIndex) return null;
@@ -105,8 +115,8 @@ export function cachedRange(log: LogState, from: Index, to: Index): Entry[] | nu
 }
 
 /**
- * Cached entries `from` .. at most `to` until `bytesMax` would be passed, at least one; null if `from` is not
- * cached, or lies beyond `to`.
+ * Returns as many cached entries from `from` to `to` as fit in `bytesMax`, and at least one. Returns null if
+ * `from` is not cached or is greater than `to`.
  */
 export function cachedBatch(
   log: LogState,
@@ -123,22 +133,27 @@ export function cachedBatch(
   };
 }
 
-/** Bytes of the entries after `index` up to `to`, on the way and on the disk; all of them are cached. */
+/**
+ * Returns the encoded size of the entries after `index` up to and including `to`. All of them must be cached.
+ */
 export function bytesBetween(log: LogState, index: Index, to: Index): number {
   return bytesThrough(log, to) - bytesThrough(log, index);
 }
 
-/** Bytes that all cached entries take in memory. */
+/** Returns the memory used by all cached entries. */
 export function cacheBytes(log: LogState): number {
   return heldAfter(log, firstCachedIndex(log) - 1);
 }
 
-/** Bytes that the entries after `index` take in memory, all of which are cached. */
+/** Returns the memory used by the entries after `index`. All of them must be cached. */
 export function heldAfter(log: LogState, index: Index): number {
   return heldBetween(log, index, log.lastIndex);
 }
 
-/** The last index from `from` on, up to `to`, so that what lies between has at most `bytesMax`; at least `from`. */
+/**
+ * Returns the highest index up to `to` such that the entries from `from` to it fit in `bytesMax`. The result
+ * is at least `from`.
+ */
 export function lastWithin(
   log: LogState,
   { from, to, bytesMax }: { readonly from: Index; readonly to: Index; readonly bytesMax: number },
@@ -155,21 +170,26 @@ export function lastWithin(
   return low;
 }
 
-/** Bytes that the entries after `index` up to `to` take in memory; all of them are cached. */
+/**
+ * Returns the memory used by the entries after `index` up to and including `to`. All of them must be cached.
+ */
 export function heldBetween(log: LogState, index: Index, to: Index): number {
   return bytesBetween(log, index, to) + (to - index) * HELD_OVERHEAD_BYTES;
 }
 
-/** See `LogState.bytesThrough`; the index is that of a cached entry, or of the last one before them. */
+/**
+ * Returns the prefix sum at `index` (see `LogState.bytesThrough`). The index must be cached or directly
+ * precede the cache.
+ */
 function bytesThrough(log: LogState, index: Index): number {
   const position = index - firstCachedIndex(log);
   if (position === -1) return log.bytesBefore;
   const bytes = log.bytesThrough[position];
-  if (bytes === undefined) throw new InvariantViolation(`entry ${index + 1} left the cache too early`);
+  if (bytes === undefined)
+    throw new InvariantViolation(`entry ${index + 1} was evicted from the cache while it was still needed`);
   return bytes;
 }
 
-/** Puts the next entry at the end. */
 export function append(log: LogState, entry: Entry): void {
   if (log.runs.length === 0 || lastTerm(log) !== entry.term) {
     log.runs.push({ term: entry.term, firstIndex: entry.index });
@@ -179,7 +199,10 @@ export function append(log: LogState, entry: Entry): void {
   log.lastIndex = entry.index;
 }
 
-/** Puts entries at the end that only the storage has: their terms are those of the runs, which reach up to `lastIndex`. */
+/**
+ * Extends the log to `lastIndex` with entries that exist only in the storage, taking their terms from `runs`.
+ * This empties the cache.
+ */
 export function extendUnread(log: LogState, runs: readonly TermRun[], lastIndex: Index): void {
   for (const [position, { term, firstIndex }] of runs.entries()) {
     const to = (runs[position + 1]?.firstIndex ?? lastIndex + 1) - 1;
@@ -191,7 +214,7 @@ export function extendUnread(log: LogState, runs: readonly TermRun[], lastIndex:
   log.lastIndex = lastIndex;
 }
 
-/** Removes every entry from `index` on; `index` lies above the floor and not beyond the end + 1. */
+/** Removes the entry at `index` and all later ones. Requires floorIndex < index <= lastIndex + 1. */
 export function truncate(log: LogState, index: Index): void {
   while ((log.runs[log.runs.length - 1]?.firstIndex ?? 0) >= index) log.runs.pop();
   while (log.cache.length > 0 && log.lastIndex >= index) {
@@ -202,7 +225,9 @@ export function truncate(log: LogState, index: Index): void {
   log.lastIndex = index - 1;
 }
 
-/** Forgets every entry up to `index`, which the log holds: it is the new floor. */
+/**
+ * Removes all entries up to `index`, which must be in the log and becomes the new floor (compaction point).
+ */
 export function dropPrefix(log: LogState, index: Index): void {
   const term = termAt(log, index) ?? log.floorTerm;
   const [covering, ...later] = log.runs.slice(runOf(log, index));
@@ -214,7 +239,7 @@ export function dropPrefix(log: LogState, index: Index): void {
   log.floorTerm = term;
 }
 
-/** Forgets everything: the log begins, and ends, after `index`. */
+/** Discards all entries, leaving an empty log whose floor (compaction point) is `index`. */
 export function reset(log: LogState, index: Index, term: Term): void {
   log.floorIndex = index;
   log.floorTerm = term;
@@ -226,10 +251,12 @@ export function reset(log: LogState, index: Index, term: Term): void {
 }
 
 /**
- * Forgets the oldest cached entries up to `upTo` once the cache is above `bytesMax`, down to three
- * quarters of it. Removing from the front moves the whole rest, so it is done only when at least a
- * quarter of its bytes can go: moving is then paid for by what goes, whatever the load. So the cache holds at most
- * `bytesMax`, or four thirds of what may not go.
+ * Evicts the oldest cached entries, no further than `upTo`, once the cache exceeds `bytesMax`. It stops at
+ * three quarters of `bytesMax`.
+ *
+ * Removing from the front of the array moves all remaining entries, so nothing is evicted unless at least a
+ * quarter of the cached bytes are evictable. This amortizes the cost under any load. The cache therefore
+ * holds at most `bytesMax`, or four thirds of the bytes that cannot be evicted, whichever is greater.
  */
 export function evict(log: LogState, upTo: Index, bytesMax: number): void {
   const held = cacheBytes(log);
@@ -241,7 +268,7 @@ export function evict(log: LogState, upTo: Index, bytesMax: number): void {
   forgetOldest(log, last - first + 1);
 }
 
-/** So many from the front of the cache, or as many as there are. */
+/** Evicts up to `count` entries from the front of the cache. */
 function forgetOldest(log: LogState, count: number): void {
   if (count === 0) return;
   log.cache.splice(0, count);
@@ -249,7 +276,10 @@ function forgetOldest(log: LogState, count: number): void {
   log.bytesBefore = bytes[bytes.length - 1] ?? log.bytesBefore;
 }
 
-/** Position of the run that covers `index`; the last one is nearly always it. */
+/**
+ * Returns the position in `log.runs` of the run that contains `index`. The last run is tried first, as it
+ * nearly always matches.
+ */
 function runOf(log: LogState, index: Index): number {
   let high = log.runs.length - 1;
   if ((log.runs[high]?.firstIndex ?? 0) <= index) return high;

@@ -4,9 +4,12 @@ type PayloadEntry = CommandEntry | SessionEntry;
 type Kind = PayloadEntry['kind'];
 
 /**
- * A plain object, as `{ kind, index, term, payload }` is; but no literal makes it (docs/decisions/0021). V8 watches what each literal
- * makes, and if those that it saw were still under way at a collection of garbage, it takes all later ones for long-lived. They are
- * then let go only by the thorough collection, and so are their payloads, for as long as the process runs.
+ * Creates the plain object `{ kind, index, term, payload }` without using an object literal
+ * (docs/decisions/0021).
+ *
+ * V8 tracks the objects allocated by each literal. If they are still alive at a garbage collection, it
+ * allocates all later ones in the old generation (pretenuring). For the rest of the process, those entries
+ * and their payloads would be freed only by a major GC.
  */
 export function payloadEntry(kind: Kind, index: Index, term: Term, payload: Uint8Array): PayloadEntry {
   return new Plain(kind, index, term, payload);
@@ -24,7 +27,7 @@ function fill(
   this.term = term;
   this.payload = payload;
 }
-// A class cannot have this one.
+// A constructor function is used because the prototype of a class cannot be replaced with Object.prototype.
 fill.prototype = Object.prototype;
 
 const Plain = fill as unknown as new (...fields: Parameters<typeof fill>) => PayloadEntry;

@@ -3,15 +3,18 @@ import type { RaftState } from '../state.ts';
 import type { Index } from './entry.ts';
 
 /**
- * What a replica may say follows from what is durable, and is derived here, anew each time. Nothing is
- * queued: a completed write, a repeated question and a lost answer all lead to the same place, so no
- * order of completions can make it say too much. Everything that could not be taken back after a crash is
- * judged here; anything else may be said at once.
+ * The rules for what must be durable before a replica sends a vote or an acknowledgement. Other replicas rely
+ * on these two messages even after the sender crashes; all other messages can be sent immediately.
+ *
+ * The rules are evaluated against the durable state each time, and no response is queued behind a write. A
+ * completed write, a repeated request and a lost response all lead to the same check, so no order of write
+ * completions can make the replica acknowledge something that is not durable.
  */
 
 /**
- * Its own vote may be counted, and told to the candidate it is for: after a crash it would still be
- * known, so no second vote can be cast in this term (paper 5.2, figure 2).
+ * Returns whether this replica's vote in the current term is durable. Only then may the vote be counted or
+ * sent to the candidate: it survives a crash, so the replica cannot vote twice in one term (paper 5.2, figure
+ * 2).
  */
 export function voteMayBeSaid({ durable, hardState }: RaftState): boolean {
   const { term, votedFor } = durable.hardState;
@@ -24,16 +27,20 @@ export function voteMayBeSaid({ durable, hardState }: RaftState): boolean {
 }
 
 /**
- * The match index that may be told to the leader: what was found equal to its log *and* is durable. null:
- * nothing may be told, because a crash would bring this replica back in an older term, where it could
- * vote for a log without the entries it acknowledged.
+ * Returns the highest index that the follower may acknowledge: the log matches the leader's *and* is durable
+ * up to it.
+ *
+ * Returns null while the current term is not durable. A crash would then restart the replica in an older
+ * term, where it could vote for a candidate that lacks the entries it acknowledged.
  */
 export function matchIndexToSay({ durable, hardState, verifiedIndex }: RaftState): Index | null {
   if (durable.hardState.term !== hardState.term) return null;
   return verifiedIndex < durable.index ? verifiedIndex : durable.index;
 }
 
-/** What a leader may count of its own log: as of any other, what is durable. */
+/**
+ * Returns the leader's own match index. As with any follower, only durable entries count towards a quorum.
+ */
 export function ownMatchIndex({ durable }: RaftState): Index {
   return durable.index;
 }

@@ -8,13 +8,16 @@ export interface CommandProposal {
 }
 
 export type ProposeResult =
-  /** Appended at `from` (inclusive) and following, one index each, all in `term`. */
+  /** The proposals were appended in `term` at consecutive indexes, starting at `from`. */
   | { readonly accepted: true; readonly term: Term; readonly from: Index }
   | { readonly accepted: false; readonly reason: 'not-leader' | 'transferring-leadership' }
   | { readonly accepted: false; readonly reason: 'overloaded'; readonly bound: ProposalBound };
 
 /**
- * `uncommitted-bytes`: the quorum does not keep up. `disk-backlog`: the leader's own disk does not. `disk-nearly-full`:
- * the leader's own disk, or those of so many that the others are no quorum.
+ * The limit that made the leader refuse a proposal.
+ *
+ * - `uncommitted-bytes`: the quorum is not committing entries fast enough.
+ * - `disk-backlog`: the leader's disk is not writing entries fast enough.
+ * - `disk-nearly-full`: the leader's disk is nearly full, or so many disks are that the rest form no quorum.
  */
 export type ProposalBound = 'uncommitted-bytes' | 'disk-backlog' | 'disk-nearly-full';

@@ -9,7 +9,7 @@ import { appendEntry, lastNotCharged, trimCache } from './log-changes.ts';
 import { payloadEntry } from './payload-entry.ts';
 import type { Proposal, ProposeResult } from './proposal.ts';
 
-/** All of them or none. */
+/** Appends either all of the proposals or none of them. */
 export function propose(context: Context, proposals: readonly Proposal[]): ProposeResult {
   const { state } = context;
   if (state.role !== 'leader') return { accepted: false, reason: 'not-leader' };
@@ -20,7 +20,8 @@ export function propose(context: Context, proposals: readonly Proposal[]): Propo
   let bytes = 0;
   for (const entry of entries) bytes += heldBytes(entry);
   const uncommitted = uncommittedBytes(state);
-  // With nothing under way anything is accepted, or one great command could never be proposed at all.
+  // Accept any size when nothing is uncommitted. Otherwise a command larger than the limit could never be
+  // proposed.
   if (uncommitted > 0 && uncommitted + bytes > state.options.uncommittedBytesMax) {
     return { accepted: false, reason: 'overloaded', bound: 'uncommitted-bytes' };
   }
@@ -32,8 +33,8 @@ export function propose(context: Context, proposals: readonly Proposal[]): Propo
 }
 
 /**
- * The first entry of every term. Only by committing an entry of its own term does a leader learn that
- * everything before it is committed (paper 5.4.2 and 8).
+ * Appends the no-op that starts a leader's term. A leader learns that all earlier entries are committed only
+ * by committing an entry of its own term (paper 5.4.2 and 8).
  */
 export function appendNoop(context: Context): void {
   const { state } = context;
@@ -43,12 +44,12 @@ export function appendNoop(context: Context): void {
 }
 
 /**
- * Bytes that this leader appended and that are not committed yet; 0 for everybody else. Derived from the log, so
- * there is no charge that a release could miss.
+ * Returns the bytes that this leader has appended and not yet committed, or 0 if this replica is not the
+ * leader. The value is derived from the log, so there is no counter that could leak.
  *
- * What a new leader inherits uncommitted does not count. It is in the log already, refusing proposals makes
- * it no smaller, and it lies on the disk, so it may leave the cache (`trimCache`); all of it is committed with
- * the first entry of the own term. Counted, it would keep a leader from serving until then, for nothing.
+ * Uncommitted entries inherited from earlier leaders do not count. Refusing proposals would not shrink them,
+ * they are on disk and can be evicted from the cache (`trimCache`), and they are all committed together with
+ * the leader's no-op. Counting them would only keep a new leader from accepting proposals until then.
  */
 export function uncommittedBytes(state: RaftState): number {
   const before = lastNotCharged(state);

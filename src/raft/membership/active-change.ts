@@ -21,13 +21,14 @@ import { afterJoint, beforeJoint, jointOf, planMembership } from './membership-p
 import type { ActiveChange } from './state.ts';
 
 /**
- * A change of the membership, as its leader carries it out (dissertation 4.3):
+ * The leader's side of a membership change by joint consensus (dissertation 4.3):
  *
- *     C_old -> C_old + learners -> wait until they hold the log -> C_old,new (joint) -> C_new
+ *     C_old -> C_old + learners -> wait until they have caught up -> C_old,new (joint) -> C_new
  *
- * Each arrow is one entry, in force as soon as it is appended, and the next is appended only once the last
- * is committed. What a leader loses with its office is this record of what was meant; what is in the log
- * stands for itself: any leader that finds a committed joint configuration leaves it for C_new.
+ * Each configuration is one log entry and takes effect as soon as it is appended. The leader appends the next
+ * one only after the previous one is committed. The plan for the change is held in memory and is lost when
+ * the leader steps down. The log is enough to finish safely: any leader that finds a committed joint
+ * configuration appends C_new.
  */
 
 export type MembershipResult = { readonly accepted: true; readonly changeId: RequestId } | RefusedMembership;
@@ -46,7 +47,7 @@ export function proposeMembership(
   if (!plan.accepted) return plan;
   const emptied = plan.catchUp.find((member) => isMember(before, member) && asksAnew(state, member));
   if (emptied !== undefined) {
-    const why = `${emptied.id} lost its disk, and asks to be let in again; that comes first`;
+    const why = `${emptied.id} lost its data and is asking to rejoin; it must be readmitted first`;
     return refuse('change-in-progress', why);
   }
 
@@ -78,12 +79,14 @@ export function proposeMembership(
 }
 
 /**
- * The same server lost its disk and asks to be let in as another one: this pair never catches up any more, and its return is a
- * change as well, which no other may hold up.
+ * Returns whether the member has gone silent while a new incarnation with the same id is asking to join,
+ * which means that its disk was wiped. The old incarnation will never catch up. Readmitting the server is
+ * also a membership change, so a change that waits for the old incarnation must not block it.
  */
 function asksAnew(state: RaftState, member: Member): boolean {
   if (!isSilent(state, member)) return false;
-  // Of its own wish to be let in as well: an earlier life that asked and is gone is none that came after it.
+  // Count the member's own join requests as contact too, so that an older incarnation that asked earlier is
+  // not mistaken for its successor.
   const asked = state.newcomers.find((one) => sameMember(one.member, member));
   const heardAt = Math.max(
     knownBoot(state, member)?.heardAt ?? Number.NEGATIVE_INFINITY,
@@ -99,27 +102,35 @@ function asksAnew(state: RaftState, member: Member): boolean {
 }
 
 /**
- * Appends the old configuration anew, also while the joint one is not committed yet. Why that is safe: the
- * old majority takes part in every decision of the old and of the joint configuration alike, so it cannot be
- * bypassed; and C_new alone decides only where the joint configuration was committed and *left for C_new*
- * by one leader, which appends either C_new after it or C_old, never both.
+ * Aborts the membership change by appending C_old again, even if the joint configuration is not committed
+ * yet. This is safe for two reasons:
  *
- * A successor does not go back. Its predecessor may have left the joint configuration for a C_new that it
- * alone holds, and could win with it what C_old decides meanwhile; so what a leader finds joint, it finishes.
+ * 1. Every decision under C_old or C_old,new needs a majority of the old voters, so any two such quorums
+ *   overlap.
+ * 2. C_new decides alone only after a leader has committed C_old,new and then appended C_new. The leader that
+ *   started the change follows C_old,new with either C_new or C_old, never both.
+ *
+ * A later leader must not abort. Its predecessor may have appended a C_new that no other replica has, and
+ * could win an election under C_new while C_old makes independent decisions. So a leader that inherits a
+ * joint configuration always completes it.
  */
 export function abortMembership(context: Context): MembershipResult {
   const { state } = context;
-  if (state.role !== 'leader') return refuse('not-leader', 'only the leader can abort a change');
+  if (state.role !== 'leader') return refuse('not-leader', 'only the leader can abort a membership change');
   const { change } = state;
   if (change === null) {
-    if (!isJoint(currentConfiguration(state))) return refuse('no-change', 'no change is under way');
+    if (!isJoint(currentConfiguration(state)))
+      return refuse('no-change', 'no membership change is in progress');
     if (!ownTermIsCommitted(state)) return refuseUncommittedTerm(state);
-    return refuse('change-in-progress', "the change is another leader's, and can only be finished");
+    return refuse(
+      'change-in-progress',
+      'the change was started by a previous leader, so it can only be completed',
+    );
   }
   if (change.phase === 'leaving-joint') {
     return refuse(
       'change-in-progress',
-      'the new configuration is appended already; change it back when it is done',
+      'the new configuration is already appended; wait for the change to complete, then reverse it',
     );
   }
   if (isSucceeded(state)) return refuseSucceeded();
@@ -128,10 +139,11 @@ export function abortMembership(context: Context): MembershipResult {
 }
 
 /**
- * No quorum of the joint configuration answers. If the old voters alone do, this leader goes back to them: it is
- * the only one who can, and once it has stepped down nobody could be elected any more.
+ * Aborts a joint change when its quorum has stopped responding but a majority of the old voters still
+ * responds. Only this leader can return to C_old, and if it stepped down instead, no leader could be elected
+ * under the joint configuration.
  *
- * @returns false when there is no way back.
+ * @returns Whether the change was aborted.
  */
 export function leaveJointForOldVoters(context: Context): boolean {
   const { state } = context;
@@ -142,20 +154,24 @@ export function leaveJointForOldVoters(context: Context): boolean {
   const due = (confirmedAt ?? Number.NEGATIVE_INFINITY) + state.options.electionTimeoutMinMs;
   if (due <= state.now) return false;
   abort(context, change, 'no majority of the new voters is heard');
-  // A sole old voter has no quorum to wait for.
+  // The timer is null if this leader is the only old voter, because it then needs no responses.
   if (state.timers.quorum !== null) state.timers.quorum = due;
   return true;
 }
 
-/** Goes on with whatever can go on. Runs at every drain of a leader: what it waits for may have come. */
+/**
+ * Advances the membership change if its current step is complete. Runs on the leader in every `takeEffects()`
+ * call.
+ */
 export function advanceMembership(context: Context): void {
   const { state } = context;
   const { change } = state;
-  // A configuration is followed by the next one only once it is committed, and the first one of a term only
-  // once the leader committed an entry of its own (Ongaro's single-server bug, raft-dev 2015).
+  // Append a configuration only after the previous one is committed, and only after this leader has committed
+  // an entry of its own term (Ongaro's single-server membership bug, raft-dev, 2015).
   const latest = state.configurations[state.configurations.length - 1];
   if (latest === undefined || latest.index > state.commitIndex || !ownTermIsCommitted(state)) return;
-  // Nothing is appended while a successor campaigns; what is committed counts all the same.
+  // Append nothing while a leadership transfer target is campaigning. A change that is already committed can
+  // still end.
   const mayAppend = !isSucceeded(state);
   if (change === null) {
     if (!isJoint(latest.configuration)) stepDownUnlessVoter(context, latest.configuration);
@@ -178,13 +194,17 @@ export function advanceMembership(context: Context): void {
   }
 }
 
-/** The next configuration of this leader, in force from here on (dissertation 4.1). @returns its index. */
+/**
+ * Appends a configuration to the leader's log. It takes effect immediately (dissertation 4.1).
+ *
+ * @returns The index of the new entry.
+ */
 export function appendConfiguration(context: Context, sets: Omit<Configuration, 'id'>): Index {
   const { state } = context;
   const index = state.log.lastIndex + 1;
   const { term } = state.hardState;
   const { clusterId } = state;
-  if (clusterId === null) throw new InvariantViolation('a leader without a cluster');
+  if (clusterId === null) throw new InvariantViolation('the leader has no cluster id');
   const { voters, outgoing, learners, retired } = sets;
   const configuration = { id: configurationIdOf({ index, term }), voters, outgoing, learners, retired };
   const entry = { kind: 'configuration', index, term, clusterId, configuration } as const;
@@ -196,33 +216,40 @@ export function appendConfiguration(context: Context, sets: Omit<Configuration, 
 }
 
 function refusal(state: RaftState, expected: ConfigurationId | null): RefusedMembership | null {
-  if (state.role !== 'leader') return refuse('not-leader', 'only the leader changes the membership');
+  if (state.role !== 'leader') return refuse('not-leader', 'only the leader can change the membership');
   const latest = state.configurations[state.configurations.length - 1];
   const configuration = currentConfiguration(state);
   if (expected !== null && configuration.id !== expected) {
-    return refuse('configuration-changed', `the configuration is ${configuration.id}, not ${expected}`);
+    return refuse(
+      'configuration-changed',
+      `the current configuration is ${configuration.id}, not ${expected}`,
+    );
   }
   if (!ownTermIsCommitted(state)) return refuseUncommittedTerm(state);
   if (isSucceeded(state)) return refuseSucceeded();
   if (state.change !== null || isJoint(configuration) || (latest?.index ?? 0) > state.commitIndex) {
-    return refuse('change-in-progress', 'another change of the membership is not finished');
+    return refuse('change-in-progress', 'another membership change is still in progress');
   }
   return null;
 }
 
 /**
- * The successor was asked to campaign, with a log as long as this one. Whatever is appended now makes it lose: those who hold
- * it vote for nobody who does not (paper 5.4.1). So a change waits, as proposals do, until the successor leads or was given up.
+ * Returns whether the leader has sent TimeoutNow to a transfer target that has its entire log. Any entry
+ * appended now could make the target lose, because voters that have the entry refuse a candidate without it
+ * (paper 5.4.1). So membership changes, like proposals, wait until the transfer succeeds or times out.
  */
 export function isSucceeded({ leadershipTransfer }: RaftState): boolean {
   return leadershipTransfer?.sent === true;
 }
 
 const refuseSucceeded = (): RefusedMembership =>
-  refuse('change-in-progress', 'leadership is being handed over; try again once that is over');
+  refuse('change-in-progress', 'a leadership transfer is in progress; try again when it has ended');
 
 function refuseUncommittedTerm({ hardState }: RaftState): RefusedMembership {
-  return refuse('term-not-committed', `nothing of term ${hardState.term} is committed yet; try again`);
+  return refuse(
+    'term-not-committed',
+    `the leader has not committed an entry in term ${hardState.term} yet; try again`,
+  );
 }
 
 function ownTermIsCommitted(state: RaftState): boolean {
@@ -267,7 +294,10 @@ function advanceCatchUp(context: Context, change: ActiveChange): void {
   }
 }
 
-/** A replacement begun for silence is begun in vain when the silent member speaks. */
+/**
+ * Returns the member that an automatic change is replacing if it is in contact again, or null. The
+ * replacement was started because that member was silent, so it is then unnecessary.
+ */
 function predecessorHeard(state: RaftState, { automatic, before, plan }: ActiveChange): Member | null {
   if (!automatic) return null;
   const isLeaving = (member: Member): boolean =>
@@ -276,9 +306,9 @@ function predecessorHeard(state: RaftState, { automatic, before, plan }: ActiveC
 }
 
 /**
- * Once the joint configuration is appended there is no sure way back without a majority of the new voters too.
- * So it is entered only while such a majority is heard: two servers left of three, one of them gone, would
- * otherwise be the end of the cluster.
+ * Returns whether a majority of the new voters is in contact. The leader enters the joint configuration only
+ * then, because afterwards it may be impossible to go back without that majority. For example, shrinking
+ * three voters to two, one of which is down, could otherwise make the cluster permanently unavailable.
  */
 function newQuorumIsHeard(state: RaftState, { plan }: ActiveChange): boolean {
   const { voters } = plan.target;
@@ -319,7 +349,10 @@ function abort(context: Context, change: ActiveChange, reason: string): void {
   enterPhase(context, change, 'aborting', { ...old, outgoing: [] });
 }
 
-/** As before; but who stood by to replace its own predecessor goes, or the next leader would go on with it. */
+/**
+ * Returns the learners to keep after an abort: those from before the change, except any that was waiting to
+ * replace its own earlier incarnation. If that learner stayed, the next leader would resume the replacement.
+ */
 function learnersAfterAbort({ before, plan }: ActiveChange): readonly Member[] {
   const stoodBy = (learner: Member): boolean =>
     plan.catchUp.some((one) => sameMember(one, learner)) && before.voters.some(({ id }) => id === learner.id);
@@ -336,8 +369,9 @@ function end(context: Context, outcome: 'completed' | 'aborted', reason: string)
 }
 
 /**
- * A leader that its own committed configuration does not list as voter led until now, so that the change
- * could be made, and counted itself in nothing (dissertation 4.2.2). The others hear of the commitment first.
+ * Steps down if the committed configuration does not list the leader as a voter. Until now it kept leading,
+ * without counting itself in majorities, in order to complete the change (dissertation 4.2.2). It first sends
+ * heartbeats so that the followers learn that the configuration is committed.
  */
 function stepDownUnlessVoter(context: Context, configuration: Configuration): void {
   const { state } = context;

@@ -7,20 +7,21 @@ import type { Configuration } from './configuration.ts';
 import { isVoter } from './configuration.ts';
 
 /**
- * Entry 1 stands as if this replica had been elected in term 1 by itself alone; the vote for itself keeps
- * anybody else from leading term 1. It then campaigns like anyone, at once: an empty replica was never
- * told of a leader, so it promised nothing that it would have to wait for.
+ * Bootstraps a cluster by appending its configuration as entry 1, as if this replica had elected itself in
+ * term 1. It also votes for itself in term 1, so that no other replica leads that term. It then campaigns
+ * normally, without delay: an empty replica has never followed a leader, so it has no vote hold-off to wait
+ * out.
  */
 export function foundCluster(context: Context, clusterId: ClusterId, configuration: Configuration): void {
   const { state } = context;
   if (state.log.lastIndex > 0 || state.hardState.term > 0) {
     throw new InvariantViolation(
-      `bootstrap of a replica that is not empty: term ${state.hardState.term}, last index ${state.log.lastIndex}`,
+      `cannot bootstrap a replica that is not empty: term ${state.hardState.term}, last index ${state.log.lastIndex}`,
     );
   }
   if (!isVoter(configuration, state.self)) {
     throw new InvariantViolation(
-      `bootstrap of a cluster in which ${state.self.id} (${state.self.incarnation}) is no voter`,
+      `cannot bootstrap a cluster in which ${state.self.id} (${state.self.incarnation}) is not a voter`,
     );
   }
   joinCluster(state, clusterId);

@@ -6,10 +6,10 @@ import type { Member } from './configuration.ts';
 import type { CatchUp } from './state.ts';
 
 /**
- * A new voter-to-be, replicating in rounds (dissertation 4.2.1): each brings what the leader's log held when
- * the round began. While its rounds take less than an election timeout, what it lacks is too little to hold up
- * the cluster when it begins to count. It has to stay so until then: one that falls behind again is waited for
- * again.
+ * Starts tracking a future voter, which catches up in rounds (dissertation 4.2.1). Each round replicates the
+ * entries that the leader had when the round began. The member is caught up if a round takes at most
+ * `electionTimeoutMinMs`, because it then lacks too little to delay commits once it votes. If it falls behind
+ * again before its promotion, the leader waits for it again.
  */
 
 export function newCatchUp({ log, now, options }: RaftState, member: Member): CatchUp {
@@ -23,7 +23,7 @@ export function newCatchUp({ log, now, options }: RaftState, member: Member): Ca
   };
 }
 
-/** @returns whether there is something to tell. */
+/** Updates the catch-up round of each new member. Returns whether there is progress to report. */
 export function followRounds(state: RaftState, catchUp: readonly CatchUp[]): boolean {
   let isNews = false;
   for (const one of catchUp) {
@@ -33,17 +33,23 @@ export function followRounds(state: RaftState, catchUp: readonly CatchUp[]): boo
   return isNews;
 }
 
-/** Those that are not caught up and got no further for `catchUpTimeoutMs`. */
+/** Returns the members that have not caught up and have made no progress for `catchUpTimeoutMs`. */
 export function overdue({ now }: RaftState, catchUp: readonly CatchUp[]): Member[] {
   return catchUp.filter((one) => !one.caughtUp && now >= one.giveUpAt).map(({ member }) => member);
 }
 
-/** Whoever is to count for the first time has to be heard, or it might be missed at once. */
+/**
+ * Returns whether every new voter has caught up and is in contact. A quorum may need its responses as soon as
+ * it is promoted.
+ */
 export function allAreReady(state: RaftState, catchUp: readonly CatchUp[]): boolean {
   return catchUp.every(({ caughtUp, member }) => caughtUp && isThere(state, member));
 }
 
-/** This leader stood still for so long, and nobody else is to blame for that. */
+/**
+ * Extends the catch-up deadlines by the time that the leader itself was paused, which must not count against
+ * the new members.
+ */
 export function prolongCatchUp(catchUp: readonly CatchUp[], byMs: number): void {
   for (const one of catchUp) {
     one.roundStartedAt += byMs;
@@ -54,7 +60,8 @@ export function prolongCatchUp(catchUp: readonly CatchUp[], byMs: number): void 
 function followRound(state: RaftState, one: CatchUp, progress: Progress): boolean {
   const { now, options, log, commitIndex } = state;
   if (getsFurther(one, progress)) one.giveUpAt = now + options.catchUpTimeoutMs;
-  // It is sent only what is committed, and until then it waits for others.
+  // A learner is sent only committed entries, so its round is not timed until the round's target is
+  // committed.
   if (commitIndex < one.roundTarget) one.roundStartedAt = now;
   const isInTime = now - one.roundStartedAt <= options.electionTimeoutMinMs;
   const was = one.caughtUp;
@@ -70,7 +77,10 @@ function followRound(state: RaftState, one: CatchUp, progress: Progress): boolea
   return true;
 }
 
-/** Beginning anew is not getting further: a snapshot that never verifies is not waited for, for ever. */
+/**
+ * Records the member's progress, and returns whether it got beyond its previous best. Restarting a transfer
+ * does not count, so the leader does not wait forever for a snapshot that keeps failing verification.
+ */
 function getsFurther(one: CatchUp, { matchIndex, transfer }: Progress): boolean {
   const { reached } = one;
   const snapshotIndex = transfer?.snapshot.index ?? 0;

@@ -1,33 +1,41 @@
 import type { MemberId, NodeId } from '../identity.ts';
 import { sameMember } from '../identity.ts';
 
-/** One server of a configuration. */
+/** A server listed in a cluster configuration. */
 export interface Member extends MemberId {
-  /** Where its transport listens, in the transport's own notation (`host:port` for TCP). */
+  /**
+   * The address that the member's transport listens on, in the transport's notation (`host:port` for TCP).
+   */
   readonly address: string;
-  /** The application's own words about it, replicated with the configuration. Absent: none. */
+  /** Optional application-defined data about the member, replicated with the configuration. */
   readonly metadata?: Metadata;
 }
 
 export type Metadata = Readonly<Record<string, string>>;
 
-/** `index.term` of the entry that brought a configuration: no two ever share it. `0.0` before the first. */
+/**
+ * The unique id of a configuration: the `index.term` of its log entry, or `0.0` before the first
+ * configuration.
+ */
 export type ConfigurationId = string;
 
 /**
- * Who decides. `voters` is the (incoming) set; while a change is under way (joint consensus,
- * dissertation 4.3) `outgoing` is the old set and every decision needs a majority of both;
- * otherwise `outgoing` is empty. Learners replicate and never count; in a joint configuration one of
- * them may still be an outgoing voter, which it will be no more once the change ends.
+ * The membership of a cluster. `voters` is the voting set. During joint consensus (dissertation 4.3),
+ * `voters` is the new set, `outgoing` is the old set, and every decision needs a majority of each. At other
+ * times `outgoing` is empty.
  *
- * One id may be listed under two incarnations while a wiped server is being replaced by itself.
+ * Learners receive the log but do not count towards quorums. In a joint configuration, a voter that is being
+ * demoted is listed in both `learners` and `outgoing`, and votes until the change ends.
+ *
+ * One id can appear with two incarnations while a server whose disk was wiped is replacing its old
+ * incarnation.
  */
 export interface Configuration {
   readonly id: ConfigurationId;
   readonly voters: readonly Member[];
   readonly outgoing: readonly Member[];
   readonly learners: readonly Member[];
-  /** Incarnations that were replaced: never admitted again, whoever asks. */
+  /** The incarnations that have been replaced. They can never be admitted again. */
   readonly retired: readonly MemberId[];
 }
 
@@ -43,7 +51,7 @@ export function configurationIdOf(entry: { readonly index: number; readonly term
   return `${entry.index}.${entry.term}`;
 }
 
-/** Every member once, in a fixed order: voters, then outgoing, then learners not named before. */
+/** Returns each member once, in a fixed order: voters, then outgoing voters, then learners. */
 export function members(configuration: Configuration): Member[] {
   const seen = new Map<string, Member>();
   for (const set of [configuration.voters, configuration.outgoing, configuration.learners]) {
@@ -59,7 +67,7 @@ export function isVoter(configuration: Configuration, member: MemberId): boolean
   return lists(configuration.voters, member) || lists(configuration.outgoing, member);
 }
 
-/** As voter or learner. */
+/** Returns whether the configuration lists the member as a voter or a learner. */
 export function isMember(configuration: Configuration, member: MemberId): boolean {
   return isVoter(configuration, member) || lists(configuration.learners, member);
 }
@@ -72,7 +80,10 @@ export function isRetired(configuration: Configuration, member: MemberId): boole
   return lists(configuration.retired, member);
 }
 
-/** Everything listed under one name: two while a wiped server is being replaced by itself. */
+/**
+ * Returns the members with this id. There are two while a server whose disk was wiped is replacing its old
+ * incarnation.
+ */
 export function membersNamed(configuration: Configuration, id: NodeId): Member[] {
   return members(configuration).filter((member) => member.id === id);
 }

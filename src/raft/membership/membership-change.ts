@@ -1,21 +1,33 @@
 import type { Incarnation, NodeId } from '../identity.ts';
 import type { Member, Metadata } from './configuration.ts';
 
-/** What is to become of the membership, every pair known. All of it happens, or nothing. */
+/**
+ * A membership change in which the incarnation of every new member is known. It is applied completely or not
+ * at all.
+ */
 export interface MembershipChange {
-  /** New members. They catch up as learners first; `learner` leaves them at that. Default role: `voter`. */
+  /**
+   * The members to add. Each first catches up as a learner, and then becomes a voter unless its `role` is
+   * `learner`.
+   */
   readonly add?: readonly AddedMember[];
-  /** Learners that become voters, once caught up. */
+  /** The learners to promote to voters once they have caught up. */
   readonly promote?: readonly NodeId[];
-  /** Voters that become learners. */
+  /** The voters to demote to learners. */
   readonly demote?: readonly NodeId[];
   readonly remove?: readonly NodeId[];
-  /** `by` takes over the role of `id`, once caught up; the pair that leaves is retired if `by` has its name. */
+  /**
+   * The members to replace. `by` takes over the role of `id` once it has caught up. If both have the same id,
+   * the old incarnation is retired.
+   */
   readonly replace?: readonly { readonly id: NodeId; readonly by: Member }[];
-  /** Another address or other metadata for a member that stays. */
+  /** New addresses or metadata for existing members. */
   readonly update?: readonly {
     readonly id: NodeId;
-    /** Which of two that share the name; absent: the voter, or the only one. */
+    /**
+     * Selects one of two members that share the id. The default is the voter, or the only member with that
+     * id.
+     */
     readonly incarnation?: Incarnation;
     readonly address?: string;
     readonly metadata?: Metadata;
@@ -26,32 +38,36 @@ export interface AddedMember extends Member {
   readonly role?: 'voter' | 'learner';
 }
 
-/** Why a change is not even begun. Nothing was appended. */
+/** The reason why a membership change was refused. Nothing was appended to the log. */
 export type MembershipRefusal =
   | 'not-leader'
-  /** No entry of the leader's own term is committed yet (Ongaro's bug of 2015): wait a moment. */
+  /**
+   * The leader has not committed an entry in its term yet (see Ongaro's 2015 membership bug). Retry shortly.
+   */
   | 'term-not-committed'
-  /** Another change is not finished. */
+  /** Another membership change or a leadership transfer is in progress. */
   | 'change-in-progress'
-  /** The configuration is not the expected one any more (compare-and-set). */
+  /** The current configuration is not the expected one (compare-and-set failed). */
   | 'configuration-changed'
-  /** Everything asked for is so already. */
+  /** The configuration already matches the request. */
   | 'nothing-to-change'
   | 'unknown-member'
   | 'already-member'
-  /** One id is named twice, or in two ways that exclude each other. */
+  /** The change names the same id more than once. */
   | 'contradiction'
   | 'no-voters-left'
-  /** This incarnation was replaced, and never comes back. */
+  /** The incarnation has been replaced and cannot rejoin. */
   | 'retired'
-  /** Metadata or address beyond what a configuration has room for. */
+  /**
+   * A member's address and metadata, the number of members, or the entire configuration exceeds its limit.
+   */
   | 'too-large'
-  /** Abort: no change is under way. */
+  /** An abort was requested, but no change is in progress. */
   | 'no-change';
 
 export interface RefusedMembership {
   readonly accepted: false;
   readonly reason: MembershipRefusal;
-  /** One sentence with names. */
+  /** A human-readable explanation that names the members involved. */
   readonly why: string;
 }

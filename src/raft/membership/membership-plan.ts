@@ -9,27 +9,34 @@ import type {
   RefusedMembership,
 } from './membership-change.ts';
 
-/** How a change is carried out. */
+/** The plan for carrying out a membership change. */
 export interface MembershipPlan {
   readonly accepted: true;
-  /** What stands when it is over. */
+  /** The membership after the change has completed. */
   readonly target: Pick<Configuration, 'voters' | 'learners' | 'retired'>;
-  /** Pairs that have to hold the log before they count; those not yet members become learners first. */
+  /**
+   * The new voters, which must catch up before they count in quorums. Any that are not members yet are first
+   * added as learners.
+   */
   readonly catchUp: readonly Member[];
   /**
-   * Whether the deciding set changes, so that the way leads through a joint configuration (dissertation 4.3).
-   * It does for a single server too: one mechanism, and the one whose proof needs no second condition.
+   * Whether the set of voters changes, which requires a joint configuration (dissertation 4.3). Joint
+   * consensus is used even for a single server, so there is only one mechanism, and its safety proof needs no
+   * extra condition.
    */
   readonly needsJoint: boolean;
 }
 
-/** Of `memberBytes`. */
+/** The maximum size of one member's address and metadata, as measured by `memberBytes`. */
 export const MEMBER_BYTES_MAX = 4096;
-/** Of a whole configuration, retired incarnations included: it travels in every entry and snapshot of its kind. */
+/**
+ * The maximum size of a configuration, including retired incarnations. Every configuration entry and snapshot
+ * carries a full copy.
+ */
 const CONFIGURATION_BYTES_MAX = 512 * 1024;
 const MEMBERS_MAX = 64;
 
-/** Bytes of one member's address and metadata. */
+/** Returns the size of a member's address and metadata. */
 export function memberBytes({
   address = '',
   metadata = {},
@@ -38,8 +45,8 @@ export function memberBytes({
 }
 
 /**
- * Works out what a change of this configuration, which is not joint, comes to. Pure arithmetic: who may
- * change what when is the leader's business (active-change.ts).
+ * Validates a change and computes the resulting membership. The given configuration must not be joint. This
+ * is a pure function; the leader decides when a change may start (active-change.ts).
  */
 export function planMembership(
   configuration: Configuration,
@@ -59,20 +66,20 @@ export function planMembership(
 
   const target = roles.result();
   if (target.voters.length === 0) {
-    return refuse('no-voters-left', 'no voter would be left, and nobody could ever decide again');
+    return refuse('no-voters-left', 'the change would leave the cluster without voters');
   }
   if (target.voters.length + target.learners.length > MEMBERS_MAX) {
-    return refuse('too-large', `more than ${MEMBERS_MAX} members`);
+    return refuse('too-large', `the cluster would have more than ${MEMBERS_MAX} members`);
   }
   const bytes = JSON.stringify([target, configuration.voters]).length;
   if (bytes > CONFIGURATION_BYTES_MAX) {
     return refuse(
       'too-large',
-      `the configuration would take ${bytes} of at most ${CONFIGURATION_BYTES_MAX} bytes`,
+      `the configuration would take ${bytes} bytes; the limit is ${CONFIGURATION_BYTES_MAX}`,
     );
   }
   if (isUnchanged(configuration, target)) {
-    return refuse('nothing-to-change', 'the configuration is as asked already');
+    return refuse('nothing-to-change', 'the configuration already matches the request');
   }
   return {
     accepted: true,
@@ -101,8 +108,11 @@ class Draft {
   }
 
   /**
-   * A voter's namesake, on its way back, becomes one by replacing it only. Of two learners of one name the later came back, before the
-   * earlier was demoted and put behind it: that one is replaced now.
+   * Promotes a learner, unless a voter has the same id: a rejoining incarnation becomes a voter only by
+   * replacing that voter.
+   *
+   * If two learners share the id, the first in the list is the newer incarnation, which rejoined before the
+   * older one was demoted and appended after it. The newer one is promoted and the older one is retired.
    */
   promote(id: NodeId): void {
     const [member, ...earlier] = this.#sets.learners.filter((one) => one.id === id);
@@ -119,7 +129,7 @@ class Draft {
     this.#sets.learners.push(member);
   }
 
-  /** A learner that an interrupted change left behind goes on from there. */
+  /** Adds a member. If an interrupted change left it as a learner, it takes the requested role. */
   add(member: Member, role: 'voter' | 'learner'): void {
     if (this.#sets.voters.some((one) => sameMember(one, member))) return;
     this.remove(member.id);
@@ -127,13 +137,14 @@ class Draft {
   }
 
   /**
-   * In its predecessor's place and role. Its own name under other incarnations is over for ever: there are two
-   * of those where a server was emptied again while it was coming back.
+   * Gives `by` the position and role of the member `id`. If `by` has the same id, all other incarnations of
+   * that id are retired. There can be two of them if the server was wiped again while it was rejoining.
    */
   replace(id: NodeId, by: Member): void {
     const leaves = (one: Member): boolean => one.id === id && !sameMember(one, by);
     const leaving = [...this.#sets.voters, ...this.#sets.learners].filter(leaves);
-    // A voter comes first. `by` may be a learner already, waiting to take over.
+    // Voters are listed first, so a voter's role takes precedence. `by` may already be a learner that is
+    // waiting to take over.
     const [predecessor] = leaving;
     const taken = (set: readonly Member[]): Member[] =>
       set
@@ -177,7 +188,7 @@ function mistakeIn(configuration: Configuration, change: MembershipChange): Mist
     ...update.map(({ id }) => id),
   ];
   const twice = named.find((id, at) => named.indexOf(id) !== at);
-  if (twice !== undefined) return mistake('contradiction', `${twice} is named twice`);
+  if (twice !== undefined) return mistake('contradiction', `${twice} appears more than once in the change`);
 
   const known = [
     ...promote,
@@ -187,37 +198,34 @@ function mistakeIn(configuration: Configuration, change: MembershipChange): Mist
     ...update.map(({ id }) => id),
   ];
   const stranger = known.find((id) => membersNamed(configuration, id).length === 0);
-  if (stranger !== undefined) return mistake('unknown-member', `${stranger} is no member`);
+  if (stranger !== undefined) return mistake('unknown-member', `${stranger} is not a member`);
 
   for (const one of add) {
     if (membersNamed(configuration, one.id).some((member) => !sameMember(member, one))) {
-      return mistake('already-member', `${one.id} is a member; replace it if its disk was emptied`);
+      return mistake('already-member', `${one.id} is already a member; use replace if its disk was wiped`);
     }
   }
   for (const { id, by } of replace) {
     const isVoting = (member: Member): boolean =>
       by.id === id ? sameMember(member, by) : member.id === by.id;
     if (configuration.voters.some(isVoting)) {
-      return mistake('already-member', `${by.id} is a voter already`);
+      return mistake('already-member', `${by.id} is already a voter`);
     }
     if (by.id !== id && membersNamed(configuration, by.id).some((one) => !sameMember(one, by))) {
-      return mistake('already-member', `another incarnation of ${by.id} is a learner; remove that first`);
+      return mistake('already-member', `another incarnation of ${by.id} is a learner; remove it first`);
     }
     if (isMember(configuration, by) && by.id === id && membersNamed(configuration, id).length === 1) {
-      return mistake('already-member', `${id} is this very incarnation already`);
+      return mistake('already-member', `${id} is already a member with this incarnation`);
     }
   }
   const incoming: readonly AddedMember[] = [...add, ...replace.map(({ by }) => by)];
   const retired = incoming.find((member) => isRetired(configuration, member));
   if (retired !== undefined) {
-    return mistake('retired', `${retired.id} (${retired.incarnation}) was replaced, and never comes back`);
+    return mistake('retired', `${retired.id} (${retired.incarnation}) was replaced and cannot rejoin`);
   }
   const large = [...incoming, ...update].find((member) => memberBytes(member) > MEMBER_BYTES_MAX);
   if (large !== undefined) {
-    return mistake(
-      'too-large',
-      `address and metadata of ${large.id} take more than ${MEMBER_BYTES_MAX} bytes`,
-    );
+    return mistake('too-large', `the address and metadata of ${large.id} exceed ${MEMBER_BYTES_MAX} bytes`);
   }
   return null;
 }
@@ -230,7 +238,7 @@ function refuse(reason: MembershipRefusal, why: string): RefusedMembership {
   return { accepted: false, reason, why };
 }
 
-/** Without what does not belong into a configuration. */
+/** Copies only the fields that belong in a configuration, and omits empty metadata. */
 function plain({ id, incarnation, address, metadata }: Member): Member {
   return {
     id,
@@ -252,12 +260,15 @@ function byName(a: Member, b: Member): number {
   return a.id < b.id || (a.id === b.id && a.incarnation < b.incarnation) ? -1 : 1;
 }
 
-/** As sets. */
+/** Returns whether both lists contain the same members, in any order. */
 function samePairs(a: readonly MemberId[], b: readonly MemberId[]): boolean {
   return a.length === b.length && a.every((one) => b.some((other) => sameMember(one, other)));
 }
 
-/** The configuration while a change is made: both sets decide, each by its own majority. */
+/**
+ * Returns the joint configuration C_old,new, in which decisions need a majority of both the old and the new
+ * voters.
+ */
 export function jointOf(
   before: Configuration,
   target: MembershipPlan['target'],
@@ -265,12 +276,12 @@ export function jointOf(
   return { ...target, outgoing: before.voters };
 }
 
-/** What a joint configuration leads to. */
+/** Returns C_new, the membership that follows a joint configuration. */
 export function afterJoint(joint: Configuration): MembershipPlan['target'] {
   return { voters: joint.voters, learners: joint.learners, retired: joint.retired };
 }
 
-/** What a configuration goes back to when its change is given up: the voters it came from. */
+/** Returns C_old, the membership to restore when a joint change is aborted. */
 export function beforeJoint(
   joint: Configuration,
   learnersBefore: readonly Member[],

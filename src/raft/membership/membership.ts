@@ -8,22 +8,28 @@ import type { Configuration } from './configuration.ts';
 import { emptyConfiguration, isJoint, isMember, isVoter, members, membersNamed } from './configuration.ts';
 import { noteAdmitted } from './newcomer-list.ts';
 
-/** The configuration in force: the latest in the log, committed or not (dissertation 4.1). */
+/**
+ * Returns the configuration in effect: the latest one in the log, whether or not it is committed
+ * (dissertation 4.1).
+ */
 export function currentConfiguration(state: RaftState): Configuration {
   return state.configurations[state.configurations.length - 1]?.configuration ?? emptyConfiguration;
 }
 
 /**
- * A replica campaigns as a voter, as this very pair, of its own latest configuration; and as one of the
- * configuration before, while it does not know the latest to be committed: it may be the only one that holds
- * it (dissertation 4.2.2, figure 4.6). Two servers A and B, B leads and removes itself:
+ * Returns whether this replica may start an election. Its id and incarnation must be a voter in its latest
+ * configuration, or in the previous one while the latest is not known to be committed. The second case is
+ * needed because the replica may be the only one that has the latest configuration (dissertation 4.2.2,
+ * figure 4.6).
  *
- *     A   C_old,new                 needs B's vote, and B's log is longer
- *     B   C_old,new  C_new = {A}    crashed before C_new left it
+ * For example, in a cluster of A and B, the leader B removes itself:
  *
- * B has to lead once more, counting A alone, for A to get C_new.
+ *     A   C_old,new                 needs B's vote, but B's log is longer
+ *     B   C_old,new  C_new = {A}    crashed before it sent C_new
  *
- * Whoever lacks what it may have acknowledged leads nobody (replication/damage.ts).
+ * B must be elected once more, counting only A's vote, so that A receives C_new.
+ *
+ * A replica that has lost entries it may have acknowledged never campaigns (replication/damage.ts).
  */
 export function mayCampaign(state: RaftState): boolean {
   if (state.hardState.missing !== undefined) return false;
@@ -38,7 +44,7 @@ export function selfIsVoter(state: RaftState): boolean {
   return isVoter(currentConfiguration(state), state.self);
 }
 
-/** Nobody else has a say: there is nobody to ask. */
+/** Returns whether this replica is the only voter in the current configuration. */
 export function selfIsSoleVoter(state: RaftState): boolean {
   const { voters, outgoing } = currentConfiguration(state);
   const isOwn = (member: MemberId): boolean => sameMember(member, state.self);
@@ -46,11 +52,13 @@ export function selfIsSoleVoter(state: RaftState): boolean {
 }
 
 /**
- * The only voter, and no leader can be left to which it promised not to vote: none but itself ever counted, or
- * the configuration is committed, so that a leader that removed itself by it has stepped down. Until then
+ * Returns whether this replica is the only voter and no other leader can still be relying on its vote
+ * hold-off. That is true if none of its configurations lists another voter, or if the latest one is
+ * committed, because a leader that removed itself steps down at that point. Before the commit, this situation
+ * is possible:
  *
- *     a  C_old,new  C_new = {b}    leads by what b promised it, though it is no voter any more
- *     b  C_old,new  C_new = {b}    is the only voter, and keeps its promise
+ *     a  C_old,new  C_new = {b}    is no longer a voter, but still leads and relies on b's hold-off
+ *     b  C_old,new  C_new = {b}    is the only voter, but must still honour the hold-off
  */
 export function decidesAlone(state: RaftState): boolean {
   const latest = state.configurations[state.configurations.length - 1];
@@ -64,7 +72,10 @@ export function decidesAlone(state: RaftState): boolean {
   );
 }
 
-/** The configuration in force after the entry at `index`, which is not below the floor. */
+/**
+ * Returns the configuration in effect after the entry at `index`, which must not be below the compaction
+ * point.
+ */
 export function configurationAt(state: RaftState, index: Index): Configuration {
   let found = emptyConfiguration;
   for (const one of state.configurations) {
@@ -74,7 +85,7 @@ export function configurationAt(state: RaftState, index: Index): Configuration {
   return found;
 }
 
-/** The commit index moved on. */
+/** Processes the configurations that became committed when the commit index advanced from `from`. */
 export function noteMembership(state: RaftState, from: Index): void {
   for (const { index, configuration } of state.configurations) {
     if (index <= from || index > state.commitIndex) continue;
@@ -84,16 +95,20 @@ export function noteMembership(state: RaftState, from: Index): void {
 }
 
 /**
- * Whether this pair is a member by itself. A learner that stands by to replace its own predecessor is none yet, nor is whom a
- * joint configuration brings, as it may be left for the old voters: if that comes to nothing it was not removed, and asks to be
- * let in again.
+ * Returns whether `self` is a member in its own right. Two kinds of member are still provisional: a learner
+ * that is waiting to replace its earlier incarnation, and a member that a joint configuration adds, since
+ * that change can be aborted. If a provisional member is dropped, it does not count as removed, and asks to
+ * join again.
  */
 export function hasPlaceIn(configuration: Configuration, self: MemberId): boolean {
   if (isJoint(configuration)) return configuration.outgoing.some((one) => sameMember(one, self));
   return isMember(configuration, self) && membersNamed(configuration, self.id).length === 1;
 }
 
-/** The leader as the configuration lists it, for whoever has to find it. */
+/**
+ * Returns the id and address of the known leader, or null if no leader is known or the configuration does not
+ * list it.
+ */
 export function leaderToAsk(state: RaftState): { readonly id: NodeId; readonly address: string } | null {
   const { leader } = state;
   if (leader === null) return null;
@@ -102,9 +117,12 @@ export function leaderToAsk(state: RaftState): { readonly id: NodeId; readonly a
 }
 
 /**
- * Only who leads knows that it is out. The log of anybody else may end with its removal because the rest did not come yet, be it
- * silent for however long: its leader may be dead, and it may have been added again. So it loses sight of its leader as
- * any other does, asks to be let in, and is told by whoever leads then (newcomers.ts).
+ * Records that this replica was removed. Only a leader that commits its own removal can know this from its
+ * log.
+ *
+ * A follower's log may end with its removal only because later entries have not arrived: its leader may have
+ * died, and it may have been added again since. No length of silence rules that out. So a removed follower
+ * times out as usual, sends a join request, and learns its status from the current leader (newcomers.ts).
  */
 export function markRemoved(context: Context, configuration: Configuration): void {
   const { state } = context;

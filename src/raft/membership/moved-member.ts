@@ -6,9 +6,12 @@ import type { Member } from './configuration.ts';
 import { currentConfiguration } from './membership.ts';
 
 /**
- * The leader notes where a member is that the configuration has elsewhere. Nobody's vote is concerned, so it takes one plain
- * entry. While new members catch up that entry may come in between, and has to: the one that is waited for may be the very
- * one that nobody reaches. Later in a change the member has to ask again.
+ * Records a member's new address in the configuration. The voters do not change, so one ordinary
+ * configuration entry is enough.
+ *
+ * The entry may be appended during the catch-up phase of another change. That is necessary because the change
+ * may be waiting for the member whose address is out of date. In later phases the request is ignored, and the
+ * member must repeat it.
  */
 export function moveMember(context: Context, who: MemberId, address: string): void {
   const { state } = context;

@@ -5,12 +5,16 @@ import { members } from './configuration.ts';
 import type { Newcomer } from './state.ts';
 
 /**
- * Who asked to be let in. Whoever asks no more is silent: an operator may still name it, by what it said, but nobody
- * tries to reach it, or members that left would be dialled for ever, whoever has their addresses by then.
+ * The list of newcomers: nodes that have asked to join. A newcomer that stops asking is marked as silent. An
+ * operator can still add it using the details it sent, but replicas stop connecting to it. Otherwise they
+ * would dial departed members forever, even after their addresses were reused.
  */
 
 const NEWCOMERS_MAX = 32;
-/** In longest election timeouts. */
+/**
+ * The time without a join request after which a newcomer is marked as silent, as a multiple of
+ * `electionTimeoutMaxMs`.
+ */
 const SILENT_AFTER = 20;
 
 export function noteNewcomer(state: RaftState, newcomer: Newcomer): void {
@@ -24,7 +28,10 @@ export function onNewcomersTimeout(state: RaftState): void {
   silence(state, (newcomer) => silentAt(state, newcomer) === state.timers.newcomers);
 }
 
-/** Whoever a committed configuration lists, at the address that it gave, has nothing to ask for any more. */
+/**
+ * Marks as silent the newcomers that a committed configuration lists at their requested address, since they
+ * have been admitted.
+ */
 export function noteAdmitted(state: RaftState, configuration: Configuration): void {
   if (state.timers.newcomers === null) return;
   const listed = members(configuration);
@@ -42,7 +49,7 @@ function silence(state: RaftState, isSilent: (newcomer: Newcomer) => boolean): v
 
 function replaceAll(state: RaftState, newcomers: Newcomer[]): void {
   state.newcomers = newcomers;
-  // The latest comes last.
+  // The list is ordered by last request, so the first active newcomer is the next to expire.
   const next = newcomers.find(({ isSilent }) => !isSilent);
   state.timers.newcomers = next === undefined ? null : silentAt(state, next);
 }

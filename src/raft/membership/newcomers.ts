@@ -14,13 +14,15 @@ import { moveMember } from './moved-member.ts';
 import { noteNewcomer } from './newcomer-list.ts';
 
 /**
- * What becomes of a replica that asks to be let in. A known id under a new incarnation is a server whose
- * disk was emptied: another server by every rule of Raft, since it remembers neither its votes nor its
- * entries. Its return is the removal of the old pair and the addition of the new one in one joint change, so
- * that the dissertation's proof (4.3) covers it as it covers any other change; see docs/identity.md.
+ * Handles a request to join the cluster.
  *
- * Whether the old pair is gone is a guess from silence. A wrong guess costs a member's seat, never safety:
- * nobody's vote is counted but by the configuration in force.
+ * A known id with a new incarnation is a server whose disk was wiped. It has lost its votes and its entries,
+ * so Raft must treat it as a different server. The leader readmits it with one joint change that removes the
+ * old incarnation and adds the new one. The safety argument of dissertation 4.3 therefore covers it like any
+ * other change; see docs/identity.md.
+ *
+ * The leader infers from silence that the old incarnation is gone. A wrong guess removes a live member but
+ * cannot violate safety, because votes are only ever counted against the configuration in effect.
  */
 export function handleJoinRequest(context: Context, envelope: Envelope, request: JoinRequest): void {
   const { state } = context;
@@ -32,20 +34,21 @@ export function handleJoinRequest(context: Context, envelope: Envelope, request:
 }
 
 /**
- * A replacement that lost its leader while the new pair caught up: it is a learner beside its silent
- * predecessor, hears the leader, and asks no more. Whoever leads now goes on with it.
+ * Resumes a replacement that a leader change interrupted during catch-up. The new incarnation is then a
+ * learner alongside its silent predecessor. It receives heartbeats and so sends no more join requests, which
+ * means that the new leader must restart the replacement itself.
  */
 export function resumeReplacement(context: Context): void {
   const { state } = context;
   if (state.change !== null) return;
   const { voters, learners } = currentConfiguration(state);
   for (const learner of learners) {
-    // A learner too, where it was demoted meanwhile.
+    // The predecessor can also be a learner, if it was demoted in the meantime.
     const predecessor = [...voters, ...learners].find(
       (one) => one.id === learner.id && !sameMember(one, learner),
     );
     if (predecessor === undefined || !isSilent(state, predecessor)) continue;
-    // Another life of it may have come and gone.
+    // Skip a learner that is not in contact: it may be another incarnation that has since been wiped too.
     if (!isThere(state, learner)) continue;
     replace(context, learner);
     return;
@@ -57,8 +60,8 @@ function judge(context: Context, from: ReplicaId, request: JoinRequest): JoinOut
   if (state.role !== 'leader') return 'ask-leader';
   const configuration = currentConfiguration(state);
   if (isMember(configuration, from)) return judgeMember(context, from, request);
-  // What is not committed may come to nothing, and who was deposed without knowing it may speak of a membership
-  // that is over: nobody is sent away for ever because of either.
+  // An uncommitted configuration can still be rolled back, and a deposed leader may have an outdated one.
+  // Neither is a safe basis for refusing a node permanently.
   const latest = state.configurations[state.configurations.length - 1];
   const isSettled = latest !== undefined && latest.index <= state.commitIndex && !isJoint(configuration);
   if (!isSettled || !leadsForSure(state)) return 'waiting-for-change';
@@ -72,8 +75,9 @@ function judge(context: Context, from: ReplicaId, request: JoinRequest): JoinOut
 }
 
 /**
- * The listed pair itself: it hears no leader, because it moved, or because it is a double of itself; or the configuration has
- * none of its metadata. What it has of that stays: an operator may have changed it since.
+ * Decides a join request from an existing member. A member sends one if it receives no heartbeats, because
+ * its address changed or it runs from a copy of the data directory, or if the configuration has no metadata
+ * for it. Existing metadata is never overwritten, because an operator may have changed it.
  */
 function judgeMember(context: Context, from: ReplicaId, request: JoinRequest): JoinOutcome {
   const { state } = context;
@@ -101,7 +105,10 @@ function replace(context: Context, by: Member): JoinOutcome {
   return result.reason === 'retired' ? 'retired' : 'waiting-for-change';
 }
 
-/** Within this time no quorum votes for anybody else (dissertation 6.4.1). */
+/**
+ * Returns whether a quorum confirmed this leader so recently that no other leader can have been elected
+ * (dissertation 6.4.1).
+ */
 function leadsForSure(state: RaftState): boolean {
   const { quorumConfirmedAt, now, options } = state;
   if (decidesAlone(state)) return true;
@@ -112,7 +119,8 @@ function note(context: Context, from: ReplicaId, request: JoinRequest, answer: J
   const { state } = context;
   const { address, metadata } = request;
   const member = { id: from.id, incarnation: from.incarnation };
-  // One that is here, and is found, asks for nothing: it says something of itself.
+  // A member that is in contact at its listed address is only supplying its metadata, so it is not recorded
+  // as a newcomer.
   const isWord = Object.keys(metadata).length > 0 && isThere(state, from) && isFoundAt(state, from, address);
   if (answer === 'listed' && isWord) return;
   const known = state.newcomers.find((one) => sameMember(one.member, from));

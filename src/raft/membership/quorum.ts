@@ -2,15 +2,15 @@ import type { MemberId } from '../identity.ts';
 import type { Configuration, Member } from './configuration.ts';
 
 /**
- * Every decision of the cluster goes through these two functions, so that joint consensus (dissertation
- * 4.3: separate majorities of the incoming and the outgoing voters) is right everywhere or nowhere.
- * Learners never count.
+ * Every quorum decision goes through `quorumValue` or `isQuorum`, so the joint consensus rule is implemented
+ * in one place: a quorum needs separate majorities of the incoming and the outgoing voters (dissertation
+ * 4.3). Learners never count.
  */
 
 /**
- * The greatest value that a quorum has reached: of match indexes the index stored on a quorum, of
- * heartbeat rounds the latest that a quorum answered. 0 for a configuration without voters, which can
- * decide nothing.
+ * Returns the highest value that a quorum has reached. For match indexes, that is the last index stored on a
+ * quorum; for heartbeat rounds, the latest round that a quorum acknowledged. Returns 0 if the configuration
+ * has no voters.
  */
 export function quorumValue(configuration: Configuration, reached: (member: MemberId) => number): number {
   const incoming = majorityValue(configuration.voters, reached);
@@ -19,12 +19,15 @@ export function quorumValue(configuration: Configuration, reached: (member: Memb
   return incoming < outgoing ? incoming : outgoing;
 }
 
-/** Whether the members for which `agrees` holds form a quorum. */
+/** Returns whether the members for which `agrees` is true form a quorum. */
 export function isQuorum(configuration: Configuration, agrees: (member: MemberId) => boolean): boolean {
   return quorumValue(configuration, (member) => (agrees(member) ? 1 : 0)) === 1;
 }
 
-/** The middle of the descending values: with 4 voters a majority is 3, so the third largest. */
+/**
+ * Returns the highest value that a majority of `voters` has reached. With 4 voters a majority is 3, so it is
+ * the third largest value.
+ */
 function majorityValue(voters: readonly Member[], reached: (member: MemberId) => number): number {
   const descending: number[] = [];
   for (const voter of voters) {

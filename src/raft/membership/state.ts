@@ -5,41 +5,49 @@ import type { JoinOutcome } from '../message.ts';
 import type { Configuration, Member, Metadata } from './configuration.ts';
 import type { MembershipPlan } from './membership-plan.ts';
 
-/** What the core remembers of who comes and goes. */
+/** The core's state for configurations, membership changes and join requests. */
 
-/** In force from the entry at `index` on. */
+/** A configuration and the log index at which it takes effect. */
 export interface ConfigurationAt {
   readonly index: Index;
   readonly configuration: Configuration;
 }
 
-/** A leader's record of the change that it carries out; see active-change.ts. */
+/** The leader's in-memory record of the membership change in progress; see active-change.ts. */
 export interface ActiveChange {
   readonly changeId: RequestId;
   phase: MembershipProgress['phase'];
-  /** To which an abort goes back. */
+  /** The configuration before the change, which an abort restores. */
   before: Configuration;
   plan: Omit<MembershipPlan, 'accepted'>;
-  /** The leader began it by itself: a member fell silent, or said something of itself. */
+  /**
+   * Whether the leader started the change itself, to replace a silent member or to record a member's
+   * metadata.
+   */
   readonly automatic: boolean;
   readonly catchUp: readonly CatchUp[];
-  /** The entry of the present phase; when it is committed the next begins. */
+  /** The index of the current phase's configuration entry. The next phase can begin once it is committed. */
   index: Index;
-  /** Everybody caught up: when it is given up, unless a majority of the new voters is heard; null before. */
+  /**
+   * The time at which the change is aborted unless a majority of the new voters is in contact. Null until all
+   * new members have caught up.
+   */
   quorumBy: number | null;
-  /** Why it is being aborted; empty otherwise. */
+  /** The reason for aborting the change, or an empty string if it is not being aborted. */
   reason: string;
 }
 
-/** How far a new voter-to-be is; see catch-up.ts. */
+/** The catch-up progress of a future voter; see catch-up.ts. */
 export interface CatchUp {
   readonly member: Member;
   roundTarget: Index;
   roundStartedAt: number;
   caughtUp: boolean;
-  /** The furthest it ever got: of a snapshot as well as of the log. */
+  /** The furthest position that the member has ever reached, in the log and in a snapshot transfer. */
   reached: Reached;
-  /** Not caught up: when it is given up, unless it gets further. */
+  /**
+   * The time at which the change is aborted if the member has not caught up and makes no further progress.
+   */
   giveUpAt: number;
 }
 
@@ -49,7 +57,7 @@ interface Reached {
   readonly offset: number;
 }
 
-/** Somebody who asked to be let in, by its latest request. */
+/** A node that has asked to join the cluster, as described by its latest request. */
 export interface Newcomer {
   readonly member: MemberId;
   boot: number;
@@ -57,6 +65,6 @@ export interface Newcomer {
   metadata: Metadata;
   heardAt: number;
   answer: JoinOutcome;
-  /** It asks no more. */
+  /** Whether the node has stopped sending join requests, or has been admitted. */
   isSilent: boolean;
 }

@@ -5,21 +5,31 @@ import type { RaftState } from '../state.ts';
 import { type FreshAsOf, noFreshness } from './state.ts';
 
 /**
- * How stale may be what is read here, without asking anybody? A replica can prove it only by its own clock, and only
- * from a moment at which it did something itself: it stamps its heartbeat answers with the time. The leader
- * that gets a stamp begins another round of heartbeats, a quorum answers that (so it still led after the stamp
- * was given), and the stamp goes back with the commit index. Whatever anybody had been told was committed when
- * the stamp was given lies at that index or before; who has applied up to there is no staler than the stamp is old.
+ * Freshness proofs, which bound the staleness of a local read without contacting another replica. Clocks are
+ * not synchronized, so a follower can measure staleness only on its own clock, from an event of its own:
  *
- *     follower   answers round 7, stamp 1200                    hears stamp 1200, index 40
- *     leader              has the stamp   sends 8   a quorum answered 8: I led after 1200   sends 9
+ * 1. The follower stamps each heartbeat response with its current time.
+ * 2. After receiving the stamp, the leader sends another heartbeat round. When a quorum acknowledges that
+ *   round, the leader knows that it was still the leader after the stamp was issued.
+ * 3. The leader returns the stamp with its commit index. Every entry that had been reported as committed when
+ *   the stamp was issued is at or below that index.
+ * 4. Once the follower has applied that index, its staleness is at most the age of the stamp.
  *
- * A leader needs no echo: a round that a quorum answered was sent by itself.
+ * For example:
+ *
+ *     follower   acks round 7, stamp 1200                                  receives stamp 1200, index 40
+ *     leader              receives the stamp   sends 8   quorum acks 8   sends 9
+ *
+ * The leader needs no stamp for itself: it uses the send time of the latest round that a quorum acknowledged.
  */
 
-/** By how many milliseconds what is applied here may lag behind what anybody was told; null: no bound is known. */
+/**
+ * Returns an upper bound on the staleness of the locally applied state in milliseconds, or null if no bound
+ * is known.
+ */
 export function stalenessMs(state: RaftState): number | null {
-  // Nothing is committed without it, so it needs no round of heartbeats to know that it knows all; it sends none.
+  // Nothing can be committed without a sole voter, so its commit index is current without a heartbeat round.
+  // It may not send any.
   const { role, commitIndex, termStartIndex, now } = state;
   if (role === 'leader' && commitIndex >= termStartIndex && decidesAlone(state)) {
     noteFreshness(state, { at: now, index: commitIndex });
@@ -36,7 +46,7 @@ export function noteFreshness(state: RaftState, fresh: FreshAsOf): void {
   else if (freshness.proven === null || fresh.at > freshness.proven.at) freshness.proven = fresh;
 }
 
-/** The state machine got further. */
+/** Activates the pending freshness proof once the state machine has applied its index. */
 export function promoteFreshness(state: RaftState): void {
   const { freshness, appliedIndex } = state;
   const { applying } = freshness;
@@ -45,12 +55,15 @@ export function promoteFreshness(state: RaftState): void {
   noteFreshness(state, applying);
 }
 
-/** How long ago anything was is not known any more. */
+/** Discards all freshness proofs after a clock anomaly, because their age can no longer be measured. */
 export function forgetFreshness(state: RaftState): void {
   state.freshness = { ...noFreshness, sleptMs: state.freshness.sleptMs, anomalyAt: state.now };
 }
 
-/** This clock stood still for so long: whatever is proven is older by as much, and so are the stamps under way. */
+/**
+ * Accounts for the monotonic clock having stopped for `byMs`: all freshness proofs and in-flight stamps are
+ * that much older.
+ */
 export function ageFreshness({ freshness }: RaftState, byMs: number): void {
   const aged = (fresh: FreshAsOf | null): FreshAsOf | null =>
     fresh === null ? null : { ...fresh, at: fresh.at - byMs };
@@ -60,19 +73,26 @@ export function ageFreshness({ freshness }: RaftState, byMs: number): void {
   freshness.sleptMs += byMs;
 }
 
-/** What a heartbeat's answer is stamped with. */
+/**
+ * Returns the timestamp for a heartbeat response: the current time, including time during which the machine
+ * was suspended.
+ */
 export function stampNow({ now, freshness }: RaftState): number {
   return now + freshness.sleptMs;
 }
 
-/** A stamp of this boot came back, and with it what was committed when it was given. */
+/**
+ * Records the proof for a stamp that this follower issued in the current boot and the leader has now returned
+ * with a commit index.
+ */
 export function takeStampBack(state: RaftState, { stamp, index }: ProvenFreshness): void {
   noteFreshness(state, { at: stamp - state.freshness.sleptMs, index });
 }
 
 /**
- * Leader: one stamp of a peer at a time; those that come meanwhile would only be younger. Before an entry of its own
- * term is committed a leader does not know what else is (paper 8), so it vouches for nothing.
+ * Records a follower's stamp on the leader, to be proven by the next heartbeat round. Only one stamp per peer
+ * is pending at a time; newer ones are ignored meanwhile. A leader records none until it has committed an
+ * entry of its own term, because its commit index may be out of date before then (paper 8).
  */
 export function takeStamp(
   { commitIndex, termStartIndex, lastRound }: RaftState,
@@ -83,7 +103,10 @@ export function takeStamp(
   progress.stamped = { boot, stamp, round: lastRound + 1 };
 }
 
-/** Leader: a quorum answered `confirmedRound`, and with it all rounds before. */
+/**
+ * Turns pending stamps into freshness proofs on the leader, after a quorum has acknowledged `confirmedRound`
+ * and so all earlier rounds.
+ */
 export function proveStamps(state: RaftState, confirmedRound: number): void {
   for (const progress of state.progress) {
     const { stamped } = progress;

@@ -5,37 +5,50 @@ import { progressOf } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
 
 /**
- * A leader that knows nobody else can have been elected yet may serve reads without asking (dissertation 6.4.1).
+ * Returns whether the leader holds a lease, which means that no other leader can have been elected yet. It
+ * may then serve reads without a heartbeat round (dissertation 6.4.1).
  *
- * A member that answers a heartbeat promises to vote for nobody else for `promiseMs` of its clock, and keeps the
- * promise through a restart (start.ts) and an anomaly of its clock (time.ts). It gave the promise after the
- * heartbeat was *sent*, so by the leader's clock it binds at least until
+ * A member that acknowledges a heartbeat gives a vote hold-off: it will not vote for another candidate for
+ * `promiseMs` on its own clock. It honours the hold-off across a restart (start.ts) and a clock anomaly
+ * (time.ts). The hold-off started after the heartbeat was *sent*, so on the leader's clock it lasts at least
+ * until
  *
  *     sentAt + promiseMs * (1 - clockDriftMaxRatio)
  *
- * At any moment before the latest time that a quorum reaches, every other would-be quorum has a member that
- * votes for nobody. Two things end the right before that time: a clock of which nothing is known any more, and a
- * TimeoutNow, for whoever got it campaigns with votes that waive the promise (election/leadership-transfer.ts); such a
- * message may arrive however late, so the right is gone for the rest of the term.
+ * The lease lasts as long as the hold-offs of a quorum do. Any quorum that could elect a new leader overlaps
+ * that quorum, and so contains a member that refuses to vote.
+ *
+ * Two events end the lease early:
+ *
+ * - A clock anomaly after which the leader cannot tell how much time has passed.
+ * - Sending TimeoutNow, because voters ignore their hold-off for its recipient
+ *   (election/leadership-transfer.ts). The message can be delayed indefinitely, so the leader has no lease
+ *   for the rest of its term.
  */
 export function holdsLease(state: RaftState): boolean {
   const { options, role, leaseForfeited, now } = state;
   if (role !== 'leader' || options.clockDriftMaxRatio === null || leaseForfeited) return false;
   const until = quorumValue(currentConfiguration(state), (member) => {
-    // It votes for nobody while it leads.
+    // The leader votes for no other candidate as long as it is leader.
     if (sameMember(member, state.self)) return Number.MAX_VALUE;
     return progressOf(state, member)?.promisedUntil ?? 0;
   });
   return now < until;
 }
 
-/** Until when, by this leader's clock, a promise binds that answered the heartbeat of `sentAt`. */
+/**
+ * Returns the time on the leader's clock until which a follower will not vote, given its response to the
+ * heartbeat sent at `sentAt`. Returns null if leases are disabled.
+ */
 export function promiseEnd({ options }: RaftState, sentAt: number, promiseMs: number): number | null {
   const { clockDriftMaxRatio } = options;
   return clockDriftMaxRatio === null ? null : sentAt + promiseMs * (1 - clockDriftMaxRatio);
 }
 
-/** How long ago anything was is not known any more. */
+/**
+ * Ends the lease after a clock anomaly, because the leader can no longer tell when the followers' vote
+ * hold-offs expire.
+ */
 export function dropLease(state: RaftState): void {
   for (const progress of state.progress) progress.promisedUntil = null;
 }

@@ -14,23 +14,31 @@ import type { PendingRead } from './state.ts';
 import { roundToCome } from './waiting-reads.ts';
 
 /**
- * Linearizable reads that write nothing (dissertation 6.4). The leader takes its commit index, makes sure *after
- * that was asked for* that it still leads, and whoever asked reads once it has applied up to there:
+ * Linearizable reads without a log write (ReadIndex, dissertation 6.4). The leader confirms, *after the read
+ * was requested*, that it is still the leader, and grants the read at its commit index. The requester serves
+ * the read once it has applied that index. This is linearizable for three reasons:
  *
- *  - An entry of the leader's own term is committed: before that it may not know of what is (paper 8).
- *  - A quorum answers a round of heartbeats that was sent after the read was asked for, so nobody else was elected
- *    before the read began, and no write acknowledged before it is missing. No clock is involved. With a lease
- *    (lease.ts) that round is spared.
- *  - Between that proof and the reading there may be any gap: the state that is read holds at least that index, and
- *    the read takes effect when the proof was made, which lies between its call and its answer.
+ * 1. The leader first commits an entry of its own term. Before that, its commit index may be out of date
+ *   (paper 8).
+ * 2. A quorum acknowledges a heartbeat round that was sent after the read was requested. So no newer leader
+ *   was elected before the read began, and the commit index covers every write that had completed by then.
+ *   This needs no clock. A lease (lease.ts) replaces this round.
+ * 3. Any delay between the confirmation and the read is harmless. The state that is read includes at least
+ *   that index, so the read takes effect at the confirmation or later, between its invocation and its
+ *   response.
  *
- * Reads asked for while a round is under way share the next one. A replica that does not lead asks the leader,
- * one question at a time: it names the latest of its reads, and the answer is good for that one and all before
- * it. Ids hold the boot, envelopes the id and the incarnation, and none recurs, so a late answer grants only what
- * it was given for. A question that gets no answer is repeated, to whoever leads then.
+ * Reads requested while a round is in flight share the next round.
+ *
+ * A follower or learner has one ReadIndexRequest in flight at a time. The request names its latest read, and
+ * the response covers that read and all earlier ones. Read ids include the boot number, envelopes include the
+ * node id and incarnation, and none of these is reused, so a delayed response cannot grant a later read. An
+ * unanswered request is resent to the current leader.
  */
 
-/** Once per drain: grants what can be granted, and asks for what is needed to grant the rest. */
+/**
+ * Grants the pending reads that are confirmed, and sends the messages needed to confirm the rest. Runs in
+ * every `takeEffects()` call.
+ */
 export function advanceReads(context: Context): void {
   const { state } = context;
   if (state.reads.length === 0) return;
@@ -38,7 +46,7 @@ export function advanceReads(context: Context): void {
   else askLeader(context);
 }
 
-/** The message's term is the own one. */
+/** Handles a ReadIndexRequest. The caller has checked that its term is the current term. */
 export function handleReadIndexRequest(context: Context, from: ReplicaId, message: ReadIndexRequest): void {
   const { state } = context;
   const { readId, lease } = message;
@@ -51,14 +59,15 @@ export function handleReadIndexRequest(context: Context, from: ReplicaId, messag
     return;
   }
   const known = state.reads.find(({ asker }) => asker !== null && sameMember(asker, from));
-  // Repeated: the round that it waits for is under way, and must not be put off.
+  // Ignore a retransmission, so that the read keeps waiting for its original heartbeat round and is not
+  // postponed.
   if (known?.asker?.boot === from.boot && known.readId.sequence >= readId.sequence) return;
-  // A later question takes the place of an earlier one, so that each member takes up one place at most.
+  // A newer request replaces the member's earlier one, so each member has at most one pending read here.
   state.reads = state.reads.filter((read) => read !== known);
   state.reads.push({ readId, asker: from, lease, round: roundToCome(state) });
 }
 
-/** The message's term is the own one. */
+/** Handles a ReadIndexResponse. The caller has checked that its term is the current term. */
 export function handleReadIndexResponse(context: Context, from: ReplicaId, message: ReadIndexResponse): void {
   const { state } = context;
   const { readId, index } = message;
@@ -74,7 +83,8 @@ export function handleReadIndexResponse(context: Context, from: ReplicaId, messa
     if (takeAnswerForEnd(context, granted, index)) continue;
     context.effects.push({ kind: 'read-granted', readId: granted, index });
   }
-  // It is the commit index of this term's leader, so an idle replica need not wait for a heartbeat to learn of it.
+  // The index is the current leader's commit index, so advance to it now instead of waiting for the next
+  // heartbeat.
   followCommit(context, index);
 }
 
@@ -82,11 +92,12 @@ function proveReads(context: Context): void {
   const { state } = context;
   if (state.commitIndex < state.termStartIndex) return;
   grantProven(context);
-  // One round at a time: what comes meanwhile shares the next. A round of the heartbeat timer serves as well.
+  // Keep one round in flight at a time; reads that arrive meanwhile share the next one. A periodic heartbeat
+  // round counts too.
   const underWay = state.reads.some(({ round }) => round !== null && round <= state.lastRound);
   if (underWay || state.reads.length === 0) return;
   sendHeartbeats(context);
-  // Whoever decides alone has its quorum already.
+  // A sole voter is a quorum by itself, so its round is already confirmed.
   grantProven(context);
 }
 
@@ -118,7 +129,7 @@ function askLeader(context: Context): void {
   }
   const isSame = asked !== null && sameMember(asked.leader, leader);
   if (isSame && !asked.overdue) return;
-  // A repeated question is the same question: the leader may be half way through the proof.
+  // A retransmission keeps the original read id, because the leader may already be confirming it.
   const readId = isSame ? asked.readId : last.readId;
   const covered = reads.filter((read) => read.readId.sequence <= readId.sequence);
   state.asked = {

@@ -1,44 +1,57 @@
 import type { MemberId, ReplicaId, RequestId } from '../identity.ts';
 import type { Index } from '../log/entry.ts';
 
-/** What the core remembers of reads. */
+/** The core's state for pending reads and freshness proofs. */
 
-/** See read-index.ts. */
+/** A linearizable read that has not been granted yet; see read-index.ts. */
 export interface PendingRead {
   readonly readId: RequestId;
-  /** Who asked; null: this replica. Others are of interest to a leader only. */
+  /**
+   * The replica that requested the read, or null for a local read. Only a leader holds reads of other
+   * replicas.
+   */
   readonly asker: ReplicaId | null;
   readonly lease: boolean;
-  /** Leader: the first round of heartbeats to be sent after it was asked for; null when not leading. */
+  /**
+   * The first heartbeat round sent after the read was requested, which a quorum must acknowledge. Null unless
+   * this replica is the leader.
+   */
   round: number | null;
 }
 
-/** The one question under way. */
+/** The ReadIndexRequest that a follower or learner has in flight to the leader. */
 export interface AskedReadIndex {
   readonly readId: RequestId;
   readonly leader: MemberId;
-  /** When it was sent last. */
+  /** The time at which the request was last sent. */
   askedAt: number;
-  /** It should have been answered by now. */
+  /** Whether the response is overdue, so that the request should be resent. */
   overdue: boolean;
 }
 
-/** See freshness.ts. */
+/** The proofs that bound the staleness of local reads; see freshness.ts. */
 export interface Freshness {
-  /** Proven, and the state machine is that far. null: nothing is proven. */
+  /** The latest proof whose index the state machine has applied, or null if there is none. */
   proven: FreshAsOf | null;
-  /** Proven, and the state machine is not that far yet. */
+  /** A proof whose index the state machine has not applied yet, or null if there is none. */
   applying: FreshAsOf | null;
   /**
-   * The last time the clock was not to be trusted; null: it always was. A stamp of that moment or before means
-   * nothing. Of that very moment neither: a clock that went back stood still here for as long as it was gone.
+   * The time of the last clock anomaly, or null if there was none. Stamps from this time or earlier are
+   * invalid. That includes stamps from exactly this time, because the core's time does not advance across a
+   * backward clock step, so such a stamp may predate the step.
    */
   anomalyAt: number | null;
-  /** For how long, in all, the own clock stood still while the machine slept: stamps count that time too. */
+  /**
+   * The total time that the monotonic clock was stopped while the machine was suspended. Stamps include this
+   * time.
+   */
   sleptMs: number;
 }
 
-/** Whoever has applied everything up to `index` lacks nothing that anybody knew to be committed at `at`. */
+/**
+ * A freshness proof: the log up to `index` includes every entry that any replica knew to be committed at
+ * local time `at`.
+ */
 export interface FreshAsOf {
   readonly at: number;
   readonly index: Index;

@@ -4,8 +4,8 @@ import type { RequestId } from '../identity.ts';
 import type { RaftState } from '../state.ts';
 
 /**
- * The reads that wait, and the question about them that is under way: who joins them, who leaves, and what a change of
- * the leader means for them. Whether one may be granted is said in read-index.ts.
+ * Maintains the list of pending reads and the ReadIndexRequest in flight for them, as reads are added or
+ * cancelled and as the leader changes. The rules for granting a read are in read-index.ts.
  */
 
 export function requestRead(context: Context, lease: boolean): RequestId {
@@ -15,7 +15,7 @@ export function requestRead(context: Context, lease: boolean): RequestId {
   return readId;
 }
 
-/** Nobody waits for it any more. */
+/** Removes a pending local read whose result is no longer needed. */
 export function cancelRead(state: RaftState, readId: RequestId): void {
   const at = state.reads.findIndex(
     (read) =>
@@ -23,30 +23,40 @@ export function cancelRead(state: RaftState, readId: RequestId): void {
   );
   if (at < 0) return;
   state.reads.splice(at, 1);
-  // Nor for the answer to a question that was asked for its sake alone: later reads need not wait for that one.
+  // If the ReadIndexRequest in flight covers no remaining read, abandon it so that later reads need not wait
+  // for its response.
   const { asked, reads } = state;
   if (asked !== null && reads.every((read) => read.readId.sequence > asked.readId.sequence))
     state.asked = null;
 }
 
-/** A leader was heard: a question that it, or its predecessor, should have answered by now goes out again. */
+/**
+ * Marks the ReadIndexRequest in flight for resending if it has been unanswered for a heartbeat interval.
+ * Called on each heartbeat from the leader.
+ */
 export function repeatQuestion({ asked, now, options }: RaftState): void {
   if (asked !== null && now - asked.askedAt >= options.heartbeatIntervalMs) asked.overdue = true;
 }
 
-/** Others ask whoever leads next; own reads go on waiting. */
+/**
+ * Drops the reads of other replicas when the leader steps down; they will ask the next leader. Local reads
+ * remain pending.
+ */
 export function leaveReadsToSuccessor(state: RaftState): void {
   state.reads = state.reads.filter(({ asker }) => asker === null);
   for (const read of state.reads) read.round = null;
 }
 
-/** What was asked of the leader before is now this replica's to answer. */
+/** Makes a new leader confirm its own pending reads, which it had previously sent to the old leader. */
 export function takeReadsOver(state: RaftState): void {
   state.asked = null;
   for (const read of state.reads) read.round = roundToCome(state);
 }
 
-/** Whatever is sent from now on is sent after the read was asked for. */
+/**
+ * Returns the leader's next heartbeat round, which is certain to be sent after any read requested so far.
+ * Returns null on other replicas.
+ */
 export function roundToCome({ role, lastRound }: RaftState): number | null {
   return role === 'leader' ? lastRound + 1 : null;
 }

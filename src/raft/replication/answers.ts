@@ -5,7 +5,10 @@ import { matchIndexToSay, voteMayBeSaid } from '../log/promises.ts';
 import { stampNow } from '../reads/freshness.ts';
 import type { RaftState } from '../state.ts';
 
-/** Says what has become sayable since the last drain: log/promises.ts tells what that is. */
+/**
+ * Sends the vote requests, votes and acknowledgements whose state has become durable; see log/promises.ts for
+ * the rules. Runs in every `takeEffects()` call.
+ */
 export function sayWhatMayBeSaid(context: Context): void {
   const { state } = context;
   if (ownVoteIsMissing(state) && voteMayBeSaid(state)) requestVotes(context);
@@ -17,7 +20,7 @@ export function sayWhatMayBeSaid(context: Context): void {
   if (state.owed.acknowledgement !== null) acknowledge(context);
 }
 
-/** One answer covers every append and every heartbeat before it. */
+/** Sends the leader at most one response, which covers all appends and heartbeats received so far. */
 function acknowledge(context: Context): void {
   const { state } = context;
   const { acknowledgement } = state.owed;
@@ -26,7 +29,8 @@ function acknowledge(context: Context): void {
   const { leader, round, saidMatchIndex, appendOwed } = acknowledgement;
   const { verifiedIndex } = state;
   const { term } = state.hardState;
-  // An append that brought nothing new is answered at once; any other, as its entries become durable.
+  // Acknowledge an append with no new entries immediately, and any other append as its entries become
+  // durable.
   const appendMayBeSaid = matchIndex > saidMatchIndex || (appendOwed && matchIndex === verifiedIndex);
   if (round > 0) {
     send(context, leader, {
@@ -53,7 +57,7 @@ function acknowledge(context: Context): void {
   if (matchIndex === verifiedIndex) acknowledgement.appendOwed = false;
 }
 
-/** How much longer this replica votes for nobody else: `handleRequestVote` keeps it. */
+/** Returns the remaining vote hold-off: how much longer `handleRequestVote` will ignore other candidates. */
 function promiseMs(state: RaftState): number {
   if (!state.options.checkQuorum || state.leaderHeardAt === null) return 0;
   const left = state.leaderHeardAt + state.options.electionTimeoutMinMs - state.now;

@@ -21,8 +21,9 @@ import { spareBytes } from './disk-space.ts';
 type Acknowledgement = NonNullable<Owed['acknowledgement']>;
 
 /**
- * The follower's side of log replication (paper 5.3): check that the logs agree where the message
- * begins, take what is new, answer when it is durable. The message's term is the own one.
+ * The follower's side of log replication (paper 5.3). It runs the consistency check, appends the new entries,
+ * and acknowledges them once they are durable. The caller has checked that the message's term is the current
+ * term.
  */
 export function handleAppendEntries(context: Context, from: ReplicaId, message: AppendEntries): void {
   const { state } = context;
@@ -49,7 +50,8 @@ export function handleAppendEntries(context: Context, from: ReplicaId, message: 
   if (taken < message.entries.length) {
     drop(context, from.id, state.stall.diskNearlyFull ? 'disk-nearly-full' : 'disk-backlog');
   }
-  // They may have brought the first configuration that lists this replica: from now on it waits to campaign.
+  // The entries may include the first configuration that makes this replica a voter, so it now needs an
+  // election timer.
   if (state.timers.election === null) armElectionTimer(context);
   acknowledgement.appendOwed = true;
   const verified = message.prevLogIndex + taken;
@@ -57,7 +59,7 @@ export function handleAppendEntries(context: Context, from: ReplicaId, message: 
   followCommit(context, message.leaderCommit);
 }
 
-/** The message's term is the own one. */
+/** Handles a heartbeat. The caller has checked that its term is the current term. */
 export function handleHeartbeat(context: Context, from: ReplicaId, message: Heartbeat): void {
   const acknowledgement = hearLeader(context, from);
   if (message.round > acknowledgement.round) acknowledgement.round = message.round;
@@ -67,7 +69,10 @@ export function handleHeartbeat(context: Context, from: ReplicaId, message: Hear
   repeatQuestion(context.state);
 }
 
-/** A leader of an older term learns of the present one, and steps down. */
+/**
+ * Rejects an AppendEntries from an older term. The response carries the current term, which makes the old
+ * leader step down.
+ */
 export function refuseStaleAppend(context: Context, from: ReplicaId, message: AppendEntries): void {
   send(context, from, {
     kind: 'AppendEntriesResponse',
@@ -80,7 +85,9 @@ export function refuseStaleAppend(context: Context, from: ReplicaId, message: Ap
   });
 }
 
-/** As `refuseStaleAppend`; round 0 answers no round, and nothing is promised. */
+/**
+ * Like `refuseStaleAppend`, for a heartbeat. The response acknowledges no round and gives no vote hold-off.
+ */
 export function refuseStaleHeartbeat(context: Context, from: ReplicaId): void {
   send(context, from, {
     kind: 'HeartbeatResponse',
@@ -93,7 +100,7 @@ export function refuseStaleHeartbeat(context: Context, from: ReplicaId): void {
   });
 }
 
-/** It leads this term, and did a moment ago. */
+/** Records recent contact with the leader of the current term: follows it and resets the election timer. */
 export function hearLeader(context: Context, from: ReplicaId): Acknowledgement {
   const { state } = context;
   checkOnlyLeader(state, from);
@@ -107,8 +114,10 @@ export function hearLeader(context: Context, from: ReplicaId): Acknowledgement {
 }
 
 /**
- * What is large may wait on a slow link for seconds, and arrive long after its leader has died. So it tells who was elected, and
- * then no more: that a leader still leads is told by its heartbeats, which wait for nothing.
+ * Handles an AppendEntries or InstallSnapshot as a sign of who leads. Large messages can be queued on a slow
+ * link for seconds, and arrive long after the leader has died. So only the first message of a term counts as
+ * contact and resets the election timer. After that only heartbeats do, because they are not queued behind
+ * data.
  */
 export function hearInPassing(context: Context, from: ReplicaId): Acknowledgement {
   const { acknowledgement } = context.state.owed;
@@ -117,7 +126,7 @@ export function hearInPassing(context: Context, from: ReplicaId): Acknowledgemen
   return acknowledgement;
 }
 
-/** Election Safety (paper 5.2) says that whoever speaks as leader of this term is its only one. */
+/** Asserts Election Safety (paper 5.2): at most one replica acts as leader in a term. */
 function checkOnlyLeader({ role, self, owed, hardState: { term } }: RaftState, from: ReplicaId): void {
   const known = role === 'leader' ? self : (owed.acknowledgement?.leader ?? from);
   if (sameMember(known, from)) return;
@@ -127,34 +136,45 @@ function checkOnlyLeader({ role, self, owed, hardState: { term } }: RaftState, f
 }
 
 /**
- * Nothing can follow the log's end while what is missing there is asked for: it would cut off what stands after the
- * hole, and was acknowledged as well. Such a message is lost, and no answer to it makes the leader try again before
- * the next heartbeat. One that contradicts the log at or before its end is like any other: then the hole does not matter.
+ * Returns whether the message would extend the log past its current end. That is not allowed during a repair,
+ * because appending there would discard the entries stored after the hole, which were also acknowledged.
+ *
+ * The follower drops such a message without a response, so the leader does not retry before the next
+ * heartbeat. A message that conflicts with the log at or before its end is handled normally, because the
+ * entries after the conflict are obsolete anyway.
  */
 function goesPastEnd({ log }: RaftState, { prevLogIndex, entries }: AppendEntries): boolean {
   const next = entries[countHeld(log, entries)];
   return prevLogIndex > log.lastIndex || (next !== undefined && next.index > log.lastIndex);
 }
 
-/** Whole or not by now, it does not go back on what it said: see `holdsLessThanItSaid`. */
+/**
+ * Returns the `incomplete` flag for a rejection. A replica that started with lost entries sets it for the
+ * entire boot, even after recovering, so that the leader does not mistake it for a rolled-back disk (see
+ * `hasLostAcknowledgedEntries`).
+ */
 function saysIncomplete({ lostEntries }: RaftState): { incomplete?: true } {
   return lostEntries ? { incomplete: true } : {};
 }
 
-/** Everything up to the floor is committed, so there every leader's log agrees with it. */
+/**
+ * Performs the AppendEntries consistency check. Entries below the compaction point are committed, so they
+ * match every leader's log.
+ */
 function agreesAt({ log }: RaftState, { prevLogIndex, prevLogTerm }: AppendEntries): boolean {
   return prevLogIndex < log.floorIndex || termAt(log, prevLogIndex) === prevLogTerm;
 }
 
 /**
- * Appends what the log lacks. Only a real conflict cuts anything: the message may be an old one, and what
- * follows its entries here may have been acknowledged since.
+ * Appends the entries that the log lacks. The log is truncated only on an actual conflict, because the
+ * message may be an old one, and entries beyond it may have been acknowledged since (paper, figure 2).
  *
- * While too much waits for the disk, or it is nearly full, no more is taken, and the message counts as one that ends
- * before: to its leader the rest is lost, and comes again after a heartbeat. Nothing is promised of it, and once the
- * disk has caught up, or has space, it is taken.
+ * While the write backlog is too large or the disk is nearly full, the follower accepts no more entries and
+ * treats the message as if it ended there. The remaining entries are not acknowledged, so the leader regards
+ * them as lost and resends them after a heartbeat. The follower accepts them once the backlog has drained or
+ * space is free.
  *
- * @returns how many of them, from the first on, the log holds now.
+ * @returns The number of entries, counted from the first, that the log now contains.
  */
 function takeEntries(context: Context, entries: readonly Entry[]): number {
   const { state } = context;
@@ -184,29 +204,33 @@ function cutConflict(context: Context, index: Index): void {
   if (index <= state.settledIndex) refuseConflict(state, index);
   if (index <= state.verifiedIndex) {
     throw new InvariantViolation(
-      `the leader of term ${state.hardState.term} replaced its own entry ${index}; a leader only appends`,
+      `the leader of term ${state.hardState.term} replaced its own entry ${index}, but a leader may only append`,
     );
   }
   truncateFrom(context, index);
-  // What is missing lay behind, and is not of the leader's log.
+  // The missing entries came after the conflict, so they are not in the leader's log and need no repair.
   state.repairing = false;
 }
 
-/** Leader Completeness (paper 5.4.3) says that every leader's log holds what is committed. */
+/**
+ * Reports a violation of Leader Completeness (paper 5.4.3): every leader's log must contain all committed
+ * entries.
+ */
 function refuseConflict(state: RaftState, index: Index): never {
   throw new InvariantViolation(
-    `the leader of term ${state.hardState.term} has another entry at ${index}, ` +
-      `though the log is committed here up to ${state.settledIndex}`,
+    `the leader of term ${state.hardState.term} has a conflicting entry at ${index}, ` +
+      `but the local log is committed up to ${state.settledIndex}`,
   );
 }
 
 /**
- * What lies beyond the verified index may be left over from an older leader, and is not what the leader
- * committed there, however long the own log is.
+ * Advances the follower's commit index, but not beyond the verified index. Later entries may be left over
+ * from an older leader, and may differ from those that the current leader committed at the same indexes.
  */
 export function followCommit(context: Context, leaderCommit: Index): void {
   const { verifiedIndex } = context.state;
   advanceCommitIndex(context, leaderCommit < verifiedIndex ? leaderCommit : verifiedIndex);
-  // Its leader stepped down when it committed that.
+  // If the commit made this replica the only voter, the leader has removed itself and stepped down, so
+  // campaign now.
   if (decidesAlone(context.state)) armElectionTimer(context);
 }

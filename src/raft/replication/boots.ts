@@ -7,10 +7,10 @@ import type { RaftState } from '../state.ts';
 import { restartProgress } from './progress.ts';
 import type { KnownBoot } from './state.ts';
 
-/** Members that left are forgotten beyond this many. */
+/** The number of tracked boot numbers at which those of former members start to be evicted. */
 const KNOWN_MAX = 128;
 
-/** The highest boot heard of a member; null when it was never heard. */
+/** Returns the highest boot number seen from a member, or null if no message from it has been seen. */
 export function bootOf(state: RaftState, member: MemberId): number | null {
   return knownBoot(state, member)?.boot ?? null;
 }
@@ -21,12 +21,12 @@ export function knownBoot(state: RaftState, member: MemberId): KnownBoot | null 
 }
 
 /**
- * Remembers the sender's boot. A member that was started again may hold less than it held in memory, so
- * what a leader thought of it starts again from what it now says.
+ * Records the sender's boot number, which increases at each restart. A restarted member may have lost entries
+ * that it held only in memory, so the leader resets its replication progress.
  *
- * What asks for votes teaches no boot: it is what a copy of a data directory sends that was started elsewhere
- * while the original is well. Answers go to the original's address, so the copy never leads, and nobody turns
- * away from the original for its sake.
+ * Vote and pre-vote requests are not recorded. They are what a copy of a data directory sends if it is
+ * started elsewhere while the original is still running. The responses go to the original's address, so the
+ * copy never becomes leader, and its higher boot number must not make peers drop the original's messages.
  */
 export function noteBoot(state: RaftState, from: ReplicaId, message: RaftMessage): void {
   if (message.kind === 'RequestPreVote' || message.kind === 'RequestVote') return;

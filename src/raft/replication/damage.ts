@@ -10,41 +10,52 @@ import { cutBeyondEnd, noteMissing, tellConfiguration } from '../log/log-changes
 import { cancelRead, requestRead } from '../reads/waiting-reads.ts';
 
 /**
- * A replica whose disk lost entries that it may have acknowledged (docs/decisions/0010). Its log ends before the
- * first of them, and `hardState.missing` says up to where there may have been more:
+ * Recovery of a replica whose disk lost entries that it may have acknowledged (docs/decisions/0010). Its log
+ * ends before the first lost entry, and `hardState.missing` records the last position (index/term) that it
+ * may have acknowledged:
  *
- *     was acknowledged   1 1 2 2 2 3 3
- *     is held            1 1 . . 2 3 3      missing = 7/3, the log is 1 1
- *     or                 1 1 2 2 . . .      missing = ?/3, the log is 1 1 2 2
+ *     acknowledged       1 1 2 2 2 3 3
+ *     hole on disk       1 1 . . 2 3 3      missing = 7/3, the log is 1 1
+ *     tail lost          1 1 2 2 . . .      missing = ?/3, the log is 1 1 2 2
  *
- * Every quorum that counted one of those acknowledgements relies on this replica to vote for nobody who lacks the entry
- * (paper 5.4.1). So it votes by the log that it promised, not by the one it holds, and leads nobody, until what it
- * holds is at least as up-to-date as what it promised. Then it holds every committed entry that it ever acknowledged:
+ * Every quorum that counted one of those acknowledgements relies on this replica not to vote for a candidate
+ * that lacks the entry (paper 5.4.1). So the replica applies the election restriction to `missing` as well as
+ * to its actual log. It also does not campaign until its durable log is at least as up-to-date as `missing`.
+ * From then on, the log contains every committed entry that the replica ever acknowledged:
  *
- *  - An entry of a later term than `missing.term` came from a leader of that term, with everything before it in that
- *    leader's log (5.3), and there all that was committed in earlier terms is (5.4.3).
- *  - One of the same term at `missing.index` or after it came from the same leader, and the same log before it.
+ * - If the last entry has a term after `missing.term`, the log up to it equals the log of that term's leader
+ *   (Log Matching, paper 5.3), which contains every entry committed in earlier terms (Leader Completeness,
+ *   paper 5.4.3).
+ * - If the last entry has term `missing.term` and is at or after `missing.index`, it came from the same
+ *   leader as the entry at `missing`, so the log up to there is the same as before.
  */
 
-/** What a storage found missing, of which the core needs to know this much. */
+/** The part of the storage's damage report that the core needs. */
 export interface FoundDamage {
-  /** Missing in the middle. Empty when the end is missing. */
+  /** The missing ranges in the middle of the log. Empty if the tail of the log is missing. */
   readonly holes: readonly unknown[];
-  /** The last entry there was; null when that is not known. */
+  /** The position of the last entry before the damage occurred, or null if it is unknown. */
   readonly end: { readonly index: Index; readonly term: Term } | null;
 }
 
-/** What is missing by the hard state and by what was found just now: whichever reaches further. */
+/**
+ * Returns the last position that may have been acknowledged and lost: the later of the one recorded in the
+ * hard state and the one found during this startup.
+ */
 export function missingAtStart(hardState: HardState, damage: FoundDamage | null): MissingEntries | null {
   const known = hardState.missing ?? null;
   if (damage === null) return known;
-  // No entry of a later term was ever acknowledged: a term is durable before anything is said in it.
+  // If the end is unknown, the stored term bounds it: a replica acknowledges nothing in a term until that
+  // term is durable.
   const found = damage.end ?? { term: hardState.term, index: null };
   if (known === null || reachesFurther(found, known)) return { term: found.term, index: found.index };
   return known;
 }
 
-/** The election restriction, of the log that was promised: an unknown end is beyond every entry of its term. */
+/**
+ * Returns whether a log that ends at `last` is at least as up-to-date as the lost entries (paper 5.4.1). An
+ * unknown missing index counts as later than every entry of its term.
+ */
 export function isPastMissing(
   missing: MissingEntries | undefined,
   last: { readonly index: Index; readonly term: Term },
@@ -53,8 +64,9 @@ export function isPastMissing(
 }
 
 /**
- * Once per drain: is whole again once it durably holds enough, and asks how much that is where it does not know. Not
- * while a hole is repaired: what stands behind it counts for nothing yet, and is not to be forgotten.
+ * Clears the damaged state once the durable log has caught up with `hardState.missing`. If the missing index
+ * is unknown, it requests a read index from the leader to bound it. Runs in every `takeEffects()` call,
+ * except during the repair of a hole: the entries after the hole do not count yet, and must not be discarded.
  */
 export function advanceRecovery(context: Context): void {
   const { state } = context;
@@ -69,12 +81,15 @@ export function advanceRecovery(context: Context): void {
 }
 
 /**
- * The leader of the present term answered a read that was asked for in this boot: an entry of its own term is
- * committed at `index`. From the moment it heard of this boot it counts no acknowledgement of an earlier one
- * (boots.ts). So whatever was committed with the help of one that is lost is committed by now, or was in an earlier
- * term, and lies at or before that entry in the leader's log: that log up to there is enough.
+ * Uses the response to a ReadIndex request to bound a lost log tail of unknown length.
  *
- * @returns false when this is a read like any other.
+ * The request was made in this boot, and the current leader responded that an entry of its own term is
+ * committed at `index`. Since it first saw this boot, the leader has counted no acknowledgement from an
+ * earlier one (boots.ts). So any entry whose commitment depends on a lost acknowledgement was either
+ * committed by this leader before it responded, or committed in an earlier term. In both cases it is at or
+ * below `index` in the leader's log, so recovering that log up to `index` is enough.
+ *
+ * @returns False if `readId` is an ordinary read.
  */
 export function takeAnswerForEnd(context: Context, readId: RequestId, index: Index): boolean {
   const { state } = context;
@@ -84,7 +99,10 @@ export function takeAnswerForEnd(context: Context, readId: RequestId, index: Ind
   return true;
 }
 
-/** Peers gave back what was missing in the middle: the storage holds the whole log again. */
+/**
+ * Extends the log after peers have supplied the entries missing from its middle and the storage is intact
+ * again.
+ */
 export function onRepaired(
   context: Context,
   recovered: {
@@ -99,12 +117,13 @@ export function onRepaired(
   const { lastIndex } = state.log;
   if (recovered.lastIndex < lastIndex || state.durable.index !== lastIndex) {
     throw new InvariantViolation(
-      `a repaired log ends at ${recovered.lastIndex}, though it was held up to ${lastIndex} and nothing was appended`,
+      `the repaired log ends at ${recovered.lastIndex}, which is inconsistent with the log before the repair: it must be durable up to ${lastIndex} with nothing appended`,
     );
   }
   extendUnread(state.log, recovered.runs, recovered.lastIndex);
   state.durable.index = recovered.lastIndex;
-  // Those under way append nothing, and cut nothing.
+  // Writes in flight during a repair neither append nor truncate, so the repaired log stays durable when they
+  // complete.
   for (const write of state.writes) write.endIndex = recovered.lastIndex;
   const later = recovered.configurations.filter(({ index }) => index > lastIndex);
   for (const { index, configuration } of later) state.configurations.push({ index, configuration });
@@ -113,8 +132,9 @@ export function onRepaired(
 }
 
 /**
- * Nobody can give back what is missing in the middle: the leader's log takes the place of all that follows. It is cut
- * off at once, so that the log on the disk ends where this one does, whatever is written to it next.
+ * Abandons the repair when no peer can supply the missing entries; the leader will replicate the rest of the
+ * log instead. The stored entries after the hole are truncated immediately, so that the log on disk ends
+ * where the in-memory log does before anything else is written.
  */
 export function abandonRepair(context: Context): void {
   const { state } = context;

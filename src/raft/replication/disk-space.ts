@@ -7,22 +7,26 @@ import { isSilent, isThere } from './presence.ts';
 import { type Progress, progressOf } from './progress.ts';
 
 /**
- * A replica whose disk is nearly full takes no more entries, so that what it must still write finds room: its term
- * and vote, where the log begins, a snapshot that lets go of entries. It votes, answers heartbeats and keeps what it
- * acknowledged; it says that it takes none to its leader, which then sends none; and it campaigns only when nobody else
- * did so for a long time (election/election-timer.ts).
+ * A replica whose disk is nearly full stops accepting entries, to leave space for essential writes: its term
+ * and vote, the compaction point, and a snapshot that frees log entries. It still votes, responds to
+ * heartbeats and keeps the entries it acknowledged. It reports the condition to the leader, which stops
+ * sending it entries, and it campaigns only after an extra delay (election/election-timer.ts).
  *
- * A leader hands over to one that says it has room, if those who say so, and were heard lately, are a quorum: they go on
- * without it. If not, nobody could commit anything in its place. It leads on, so that reads are answered, and refuses
- * proposals, which says more than to let them wait for a quorum.
+ * A leader whose disk is nearly full transfers leadership if the peers that are in contact and report free
+ * space form a quorum. Otherwise no other leader could commit anything either. It then remains leader so that
+ * reads are still served, and refuses proposals, which is more informative than letting them time out.
  *
- * Disks that hold the same run full at the same time, so whoever was handed over to may have no room a moment later.
- * Yet it must commit the first entry of its term, or it answers no reads; and where no quorum has room, a change of the
- * membership may be what brings one. So peers without room are sent entries up to those, and of them they take a few, as
- * many bytes as the embedder can spare of the reserve.
+ * Replicas store the same data, so their disks tend to fill together, and a new leader may run out of space
+ * right after the transfer. It must still commit the first entry of its term in order to serve reads. If no
+ * quorum has space, a membership change may also be the only way to get one. So the leader sends nearly full
+ * peers the log up to those entries, and they accept as many bytes as the embedder can spare from the
+ * reserve.
  */
 
-/** Whether what is proposed here could be committed, as far as room on disks is known. */
+/**
+ * Returns whether the leader and a quorum have enough disk space to commit new proposals, as far as the
+ * leader knows.
+ */
 export function takesProposals(state: RaftState): boolean {
   if (state.stall.diskNearlyFull) return false;
   return state.progress.every(({ nearlyFull }) => !nearlyFull) || aQuorumHasRoom(state);
@@ -35,7 +39,7 @@ function aQuorumHasRoom(state: RaftState): boolean {
   });
 }
 
-/** Whether a quorum is known to have room without this replica. */
+/** Returns whether the other replicas that are in contact and report free disk space form a quorum. */
 export function othersHaveRoom(state: RaftState): boolean {
   return isQuorum(currentConfiguration(state), (member) => {
     const progress = progressOf(state, member);
@@ -47,12 +51,18 @@ export function saysItHasRoom({ answeredRound, nearlyFull }: Progress): boolean 
   return answeredRound > 0 && !nearlyFull;
 }
 
-/** How many bytes of entries a follower may take, as far as room on its disk goes. */
+/**
+ * Returns how many more bytes of entries a follower's disk space allows. The result is Infinity unless the
+ * disk is nearly full.
+ */
 export function spareBytes({ stall }: RaftState): number {
   return stall.diskNearlyFull ? stall.spareBytes : Number.POSITIVE_INFINITY;
 }
 
-/** The last entry that the leader sends to a peer without room; null: none. */
+/**
+ * Returns the last index that the leader sends to a peer whose disk is nearly full, or null if it sends no
+ * entries. Only an uncommitted no-op or configuration justifies sending any.
+ */
 export function lastForNearlyFull(state: RaftState): Index | null {
   const { commitIndex, termStartIndex } = state;
   if (commitIndex < termStartIndex) return termStartIndex;

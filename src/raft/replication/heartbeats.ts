@@ -14,9 +14,9 @@ import { onAcknowledged } from './replication.ts';
 import { onTransferRound } from './snapshot-transfer.ts';
 
 /**
- * The leader's heartbeats keep followers from campaigning, and their answers are its proof that it still
- * leads (CheckQuorum, dissertation 6.2). Each round has a number, so that an answer proves contact as of
- * the moment its round was *sent*, however long the answer took.
+ * Sends a round of heartbeats. Heartbeats keep followers from campaigning, and the responses confirm that
+ * this replica is still the leader (CheckQuorum, dissertation 6.2). Rounds are numbered, so a response proves
+ * contact as of the time its round was *sent*, no matter how long the response was delayed.
  */
 export function sendHeartbeats(context: Context): void {
   const { state } = context;
@@ -25,7 +25,8 @@ export function sendHeartbeats(context: Context): void {
   state.rounds.push({ round: state.lastRound, sentAt: state.now });
   forgetOldRounds(state);
   for (const { member, matchIndex, departing, provenFreshness } of state.progress) {
-    // A heartbeat checks no log, so it must not commit what the receiver is not known to hold.
+    // A heartbeat has no consistency check, so it must not commit entries that the receiver is not known to
+    // have.
     const leaderCommit = state.commitIndex < matchIndex ? state.commitIndex : matchIndex;
     send(context, member, {
       kind: 'Heartbeat',
@@ -36,14 +37,14 @@ export function sendHeartbeats(context: Context): void {
     });
     if (departing !== null && leaderCommit >= departing.index) departing.toldRound ??= state.lastRound;
   }
-  // Only the timer moves the timer: a round for reads comes on top, or reads that never end would put off for ever
-  // what is done with each heartbeat.
+  // Do not reset a running timer. Rounds for reads are sent in addition to the periodic ones; otherwise a
+  // steady stream of reads would postpone the timer's other work forever.
   if (state.progress.length === 0) state.timers.heartbeat = null;
   else state.timers.heartbeat ??= state.now + state.options.heartbeatIntervalMs;
   confirmQuorum(context);
 }
 
-/** The message's term is the own one. */
+/** Handles a heartbeat response. The caller has checked that its term is the current term. */
 export function handleHeartbeatResponse(context: Context, from: ReplicaId, message: HeartbeatResponse): void {
   const { state } = context;
   if (state.role !== 'leader') {
@@ -72,8 +73,9 @@ export function handleHeartbeatResponse(context: Context, from: ReplicaId, messa
   confirmQuorum(context);
   takeStamp(state, progress, { boot: from.boot, stamp: message.stamp });
 
-  // Heartbeats may overtake entries, which a slow link carries for seconds, so what was sent before this round and has
-  // not come is no more than in doubt. Without this a window lost as a whole would stay full for ever.
+  // Entries sent before this round that have not arrived may be lost. They may also still be on a slow link,
+  // where heartbeats can overtake them, so they are only marked as in doubt and checked with a probe. Without
+  // this, a flow-control window that was lost entirely would stay full forever.
   const { round, verifiedIndex } = message;
   const isComparing = progress.probeRound !== null && progress.probeRound >= round;
   if (!isComparing) progress.probeRound = null;
@@ -83,12 +85,18 @@ export function handleHeartbeatResponse(context: Context, from: ReplicaId, messa
   } else if (!isComparing) progress.inDoubt = true;
 }
 
-/** The latest round that a quorum answered; 0 when none was. The leader itself has answered all. */
+/**
+ * Returns the latest heartbeat round that a quorum has acknowledged, or 0 if there is none. The leader counts
+ * as acknowledging every round.
+ */
 export function confirmedRound(state: RaftState): number {
   return roundConfirmedBy(state, currentConfiguration(state));
 }
 
-/** When that round of this configuration was sent; null when that is not known. */
+/**
+ * Returns the send time of the latest round that a quorum of `configuration` has acknowledged, or null if it
+ * is unknown.
+ */
 export function confirmedBy(state: RaftState, configuration: Configuration): number | null {
   return roundSentAt(state, roundConfirmedBy(state, configuration));
 }
@@ -100,13 +108,19 @@ function roundConfirmedBy(state: RaftState, configuration: Configuration): numbe
   });
 }
 
-/** null for a round from before a clock anomaly, or so old that it proves nothing. */
+/**
+ * Returns the send time of a heartbeat round, or null if the round precedes a clock anomaly or is too old to
+ * prove anything.
+ */
 function roundSentAt({ rounds }: RaftState, round: number): number | null {
   const first = rounds[0];
   return first === undefined ? null : (rounds[round - first.round]?.sentAt ?? null);
 }
 
-/** What was sent longer ago than an election timeout proves nothing. Done in bulk: reads may make many rounds. */
+/**
+ * Discards rounds older than `electionTimeoutMaxMs`, which no longer prove anything. They are removed in
+ * batches because reads can create many rounds.
+ */
 function forgetOldRounds({ rounds, now, options }: RaftState): void {
   const before = now - options.electionTimeoutMaxMs;
   if ((rounds[rounds.length >> 1]?.sentAt ?? now) >= before) return;
@@ -130,7 +144,9 @@ function confirmQuorum(context: Context): void {
   if (due > state.timers.quorum) state.timers.quorum = due;
 }
 
-/** Forgets those that left once they know it, or do not answer. */
+/**
+ * Stops tracking removed members once they have acknowledged their removal or their grace period has expired.
+ */
 function forgetDeparted(state: RaftState): void {
   if (state.progress.every(({ departing }) => departing === null)) return;
   state.progress = state.progress.filter(({ departing, answeredRound }) => {

@@ -8,12 +8,15 @@ import { sendHeartbeats } from './heartbeats.ts';
 import { newProgress, type Progress } from './progress.ts';
 
 /**
- * Whom a leader talks to: every member of the configuration in force but itself, and for a while those that
- * left it. Someone removed is told so by the entry that removes it; if it never hears, it is only idle, since
- * nobody counts its votes (dissertation 4.2.3).
+ * Maintains the leader's list of peers: all other members of the current configuration and, for a limited
+ * time, removed members. A removed member is sent the entry that removes it. If it never receives that entry
+ * it does no harm, because its votes are no longer counted (dissertation 4.2.3).
  */
 
-/** After each configuration that the leader appended, and when it begins to lead. */
+/**
+ * Updates the leader's peer list to match the current configuration. Called on election and after each
+ * configuration that the leader appends.
+ */
 export function followConfiguration(context: Context): void {
   const { state } = context;
   const configuration = currentConfiguration(state);
@@ -37,12 +40,15 @@ export function followConfiguration(context: Context): void {
   }
   state.progress = kept;
   watchQuorum(state);
-  // That a newcomer is there is told by its answer to a round: it is asked at once.
+  // A new peer counts as reachable only after it has acknowledged a heartbeat round, so send one immediately.
   const hasNewcomer = kept.some(({ answeredRound, departing }) => answeredRound === 0 && departing === null);
   if (hasNewcomer || (kept.length > 0 && state.timers.heartbeat === null)) sendHeartbeats(context);
 }
 
-/** Whoever decides alone has no quorum to wait for; whoever no longer does has one election timeout for it. */
+/**
+ * Starts or stops the CheckQuorum timer. A sole voter needs none. A leader that is no longer the sole voter
+ * gets `electionTimeoutMinMs` to reach a quorum.
+ */
 function watchQuorum(state: RaftState): void {
   const { options, timers } = state;
   if (!options.checkQuorum || selfIsSoleVoter(state)) timers.quorum = null;

@@ -5,16 +5,20 @@ import { knownBoot } from './boots.ts';
 import { progressOf } from './progress.ts';
 
 /**
- * Who is there, as a leader sees it. There are two questions, and between a yes to the one and a yes to the other lies
- * all that nobody knows: right after an election, after a pause, after a clock that jumped.
+ * The leader's failure detector. It has two tests, and a member can fail both when its status is unknown, for
+ * example right after an election, a pause or a clock jump.
  *
- *  - Whoever relies on a member asks `isThere`. A message that has just come does not tell: it may have waited in a socket
- *    while this process stood still, and its sender died meanwhile. An answer to a round does, as of when that was sent.
- *  - Whoever turns away from a member asks `isSilent`. Any sign of life speaks against it, and so does any time in
- *    which this leader did not listen.
+ * - Use `isInContact` before relying on a member. A message that has just arrived is not enough evidence: it
+ *   may have waited in a socket while this process was paused, and its sender may have died since. A response
+ *   to a heartbeat round proves that the member was alive after that round was sent.
+ * - Use `isSilent` before giving up on a member. Any message from it restarts the period of silence, and time
+ *   during which this leader was not listening does not count.
  */
 
-/** It answered a round of heartbeats that was sent within the time after which a leader counts as gone. */
+/**
+ * Returns whether the member has acknowledged a heartbeat round that was sent within the last
+ * `electionTimeoutMinMs`.
+ */
 export function isThere(state: RaftState, member: MemberId): boolean {
   if (sameMember(member, state.self)) return true;
   const contactAt = progressOf(state, member)?.contactAt ?? null;
@@ -22,8 +26,9 @@ export function isThere(state: RaftState, member: MemberId): boolean {
 }
 
 /**
- * It has answered none of this leader's rounds yet, and its voice came lately, as of a vote for it. That may be old news, so
- * it is enough only where a wrong guess costs a moment.
+ * Returns whether the member has not yet acknowledged a heartbeat round but recently sent another message,
+ * such as a vote. That message may have been delayed, so use this only where a wrong guess merely costs a
+ * short delay.
  */
 export function wasHeardBefore(state: RaftState, member: MemberId): boolean {
   if (progressOf(state, member)?.contactAt !== null) return false;
@@ -31,7 +36,10 @@ export function wasHeardBefore(state: RaftState, member: MemberId): boolean {
   return heardAt !== null && state.now - heardAt < state.options.electionTimeoutMinMs;
 }
 
-/** This leader listened for as long, in this office of its, and heard nothing of it. */
+/**
+ * Returns whether this leader has listened for `electionTimeoutMinMs` in its current term without receiving a
+ * message from the member.
+ */
 export function isSilent(state: RaftState, member: MemberId): boolean {
   const { leadingSince, now, options } = state;
   if (sameMember(member, state.self) || leadingSince === null) return false;

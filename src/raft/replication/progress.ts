@@ -7,112 +7,149 @@ import type { ProvenFreshness } from '../message.ts';
 import type { RaftOptions } from '../options.ts';
 
 /**
- * What a leader knows of one peer, kept per (incarnation, boot): a new boot starts again.
+ * The leader's replication state for one peer. It applies to one incarnation and boot of the peer, and is
+ * reset when the peer restarts.
  * Invariant: matchIndex < nextIndex.
  */
 export interface Progress {
-  /** As the configuration in force lists it. */
+  /** The peer as it is listed in the current configuration. */
   member: Member;
-  /** null until the peer was heard. */
+  /** The peer's boot number, or null until a message from it has arrived. */
   boot: number | null;
   /**
-   * `probe`: one append at a time, to find where the logs agree. `replicate`: pipelined. `snapshot`: it needs
-   * entries from below the floor, so no appends, but the snapshot that holds them.
+   * How the leader replicates to the peer.
+   *
+   * - `probe`: one append at a time, to find where the logs match.
+   * - `replicate`: appends are pipelined.
+   * - `snapshot`: the peer needs compacted entries, so it is sent a snapshot instead of appends.
    */
   mode: 'probe' | 'replicate' | 'snapshot';
-  /** Durable on the peer and equal to the leader's log up to here. Moves only forward within a boot. */
+  /**
+   * The peer's log matches the leader's and is durable up to this index. It never decreases until the peer
+   * restarts.
+   */
   matchIndex: Index;
-  /** The greatest matchIndex of its earlier boots: a later one that holds less has a disk that went back. */
+  /**
+   * The highest matchIndex this peer reached in its earlier boots. If it holds fewer entries in a later boot,
+   * its disk was rolled back.
+   */
   earlierMatchIndex: Index;
-  /** The next entry to send. Moves ahead optimistically in `replicate`; in `snapshot` it follows the snapshot. */
+  /**
+   * The index of the next entry to send. It advances optimistically in `replicate` mode, and is the index
+   * after the snapshot in `snapshot` mode.
+   */
   nextIndex: Index;
   /**
-   * In `replicate`, oldest first: what was sent and is not known to be durable on the peer, without a gap from
-   * `matchIndex` to `nextIndex`. None otherwise.
+   * The flow-control window: the appends that were sent but are not yet durable on the peer, oldest first. In
+   * `replicate` mode they cover every entry between `matchIndex` and `nextIndex`. The list is empty in other
+   * modes.
    */
   inflight: { readonly lastIndex: Index; readonly bytes: number; readonly round: number }[];
   inflightBytes: number;
   /**
-   * The latest heartbeat round when the append that compares the logs was sent; null when none is under way. The next
-   * goes out after its answer, or after the answer to a later round.
+   * The latest heartbeat round at the time the probe in flight was sent, or null if no probe is in flight.
+   * The next probe is sent after the peer responds to this one or acknowledges a later round.
    */
   probeRound: number | null;
   /**
-   * It answered a later round of heartbeats, and does not hold what was sent before: that is lost, or a slow link still
-   * carries it. The next comparison brings no entries, and comes behind them: what it finds missing is lost.
+   * Whether entries may have been lost: the peer acknowledged a heartbeat round but lacks entries sent before
+   * it. They could also still be on a slow link. The next probe carries no entries and queues behind them, so
+   * any entries still missing when it arrives are lost.
    */
   inDoubt: boolean;
-  /** The latest heartbeat round it answered; 0 when none. */
+  /** The latest heartbeat round that the peer has acknowledged, or 0 if there is none. */
   answeredRound: number;
-  /** When that round was sent; null when none. */
+  /** The send time of the latest heartbeat round that the peer has acknowledged, or null if it is unknown. */
   contactAt: number | null;
   /**
-   * Until then it votes for nobody else, by what it promised and by the leader's clock, drift allowed for; null
-   * where nothing can be said.
+   * The time until which the peer will not vote for another candidate, on the leader's clock and allowing for
+   * drift. Null if it is unknown or leases are disabled.
    */
   promisedUntil: number | null;
-  /** The stamp of an answer of its, until a round that began later is confirmed; null: the next one is taken. */
+  /**
+   * The timestamp from one of the peer's heartbeat responses, kept until a quorum confirms a later round. If
+   * null, the next timestamp is recorded.
+   */
   stamped: StampedAnswer | null;
-  /** What its next heartbeat tells it about its freshness. */
+  /** The freshness proof to include in the next heartbeat to the peer. */
   provenFreshness: ProvenFreshness | null;
-  /** By its last answer its disk is nearly full: it takes no entries, and is sent none. */
+  /**
+   * Whether the peer's latest heartbeat response reported a nearly full disk. The leader then stops sending
+   * it ordinary entries.
+   */
   nearlyFull: boolean;
-  /** A load of old entries is under way for it. */
+  /** The id of the pending request to load old entries from the storage for this peer, or null. */
   loading: RequestId | null;
-  /** `snapshot`: how far it is with it; null otherwise. */
+  /** The snapshot transfer to the peer in `snapshot` mode, or null in other modes. */
   transfer: SnapshotTransfer | null;
-  /** It got a snapshot and goes on with the entries after it: when it last got further. null: it does not. */
+  /**
+   * The time of the peer's last progress while it catches up on the entries after a snapshot. Null if it is
+   * not doing so.
+   */
   recoveringAt: number | null;
-  /** Set when the configuration in force does not list it any more. */
+  /** Set once the current configuration no longer lists the peer. */
   departing: Departing | null;
   /**
-   * Entries that it handed to this leader, and whose callers wait until it has applied them: it hears at once that they are
-   * committed, and not with the next heartbeat. null: there are none.
+   * The uncommitted entries that the peer forwarded to this leader, or null if there are none. Callers on the
+   * peer are waiting for them, so the leader reports their commitment immediately instead of in the next
+   * heartbeat.
    */
   awaited: { readonly from: Index; readonly to: Index } | null;
 }
 
-/** A stamp that a leader got, and the first round that it began after that. */
+/** A follower's timestamp, and the first heartbeat round that the leader starts after receiving it. */
 export interface StampedAnswer {
   readonly boot: number;
   readonly stamp: number;
   readonly round: number;
 }
 
-/** One snapshot on its way to one peer; see snapshot-transfer.ts. */
+/** The state of a snapshot transfer to one peer; see snapshot-transfer.ts. */
 export interface SnapshotTransfer {
   readonly snapshot: SnapshotMeta;
-  /** How the transfer is announced once the peer answers. */
+  /** The phase to report in the `snapshot-transfer` event when the peer first responds. */
   readonly begins: 'begun' | 'restarted';
-  /** The peer has written everything before it; null until it said so, and nothing is sent before. */
+  /**
+   * The offset up to which the peer has written the snapshot. Null until the peer first reports it; no data
+   * is sent before then.
+   */
   acknowledgedOffset: number | null;
-  /** Where the next chunk to send begins; `acknowledgedOffset <= nextOffset <= snapshot.size`. */
+  /** The offset of the next chunk to send; `acknowledgedOffset <= nextOffset <= snapshot.size`. */
   nextOffset: number;
-  /** Chunks sent and not acknowledged, oldest first, each with the heartbeat round when it was sent. */
+  /**
+   * The unacknowledged chunks, oldest first, each with the latest heartbeat round at the time it was sent.
+   */
   inflight: { readonly endOffset: number; readonly round: number }[];
-  /** As in `Progress`: the peer is asked how far it is. */
+  /**
+   * Whether chunks may have been lost, as in `Progress.inDoubt`. The leader then queries the peer's offset.
+   */
   inDoubt: boolean;
-  /** Something was lost: one chunk at a time, until one gets through. */
+  /** Set after a chunk was lost. The leader then sends one chunk at a time until one is acknowledged. */
   cautious: boolean;
-  /** The round when the peer was last asked how far it is; null once it may be asked (again). */
+  /**
+   * The latest heartbeat round at the time the peer's offset was last queried, or null if a query may be
+   * sent.
+   */
   askedRound: number | null;
-  /** The chunk being read from the own storage. */
+  /** The chunk that is being read from the leader's storage, or null. */
   loading: { readonly loadId: RequestId; readonly offset: number; readonly length: number } | null;
-  /** When the peer last got further. */
+  /** The time at which the peer last made progress. */
   progressAt: number;
 }
 
-/** A peer on its way out: it gets the entry that removes it, and nothing after that. */
+/** The state of a removed peer. It is sent the log up to the entry that removes it, and no later entries. */
 export interface Departing {
-  /** The index of that entry. */
+  /** The index of the configuration entry that removes the peer. */
   readonly index: Index;
-  /** When it is forgotten, whatever it knows. */
+  /**
+   * The time at which the leader stops tracking the peer, even if the peer has not learned of its removal.
+   */
   readonly until: number;
-  /** The first heartbeat round that told it that the entry is committed; null before. */
+  /** The first heartbeat round that reported the removal to the peer as committed, or null before then. */
   toldRound: number | null;
 }
 
-/** What the leader knows of `member`; undefined when it talks to nobody of that name and incarnation. */
+/** Returns the leader's progress for `member`, or undefined if no peer has that id and incarnation. */
 export function progressOf(
   { progress: peers }: { readonly progress: readonly Progress[] },
   member: MemberId,
@@ -147,12 +184,12 @@ export function newProgress(member: Member, boot: number | null, nextIndex: Inde
   };
 }
 
-/** It handed over what stands there in the log. */
+/** Records that the peer forwarded proposals whose last entry is at index `last`. */
 export function noteAwaited(progress: Progress, last: Index): void {
   progress.awaited = { from: progress.awaited?.from ?? last, to: last };
 }
 
-/** Everything known came from an earlier boot, except that it answers. */
+/** Resets the progress of a peer that has restarted. Only its record of heartbeat contact remains valid. */
 export function restartProgress(progress: Progress, boot: number, nextIndex: Index): void {
   progress.boot = boot;
   progress.earlierMatchIndex = Math.max(progress.earlierMatchIndex, progress.matchIndex);
@@ -165,7 +202,10 @@ export function restartProgress(progress: Progress, boot: number, nextIndex: Ind
   becomeProbe(progress, nextIndex);
 }
 
-/** The window is emptied with every change of mode, so that nothing of the old one can block the new one. */
+/**
+ * Switches to `probe` mode. Every mode change goes through here and clears the flow-control window, so that
+ * stale in-flight state cannot block the new mode.
+ */
 export function becomeProbe(progress: Progress, nextIndex: Index): void {
   progress.mode = 'probe';
   progress.nextIndex = nextIndex > progress.matchIndex ? nextIndex : progress.matchIndex + 1;
@@ -177,7 +217,7 @@ export function becomeProbe(progress: Progress, nextIndex: Index): void {
   progress.transfer = null;
 }
 
-/** The logs are known to agree up to `verifiedIndex`, and what follows may be pipelined. */
+/** Switches to pipelined replication once the logs are known to match up to `verifiedIndex`. */
 export function becomeReplicate(leader: WindowOwner, progress: Progress, verifiedIndex: Index): void {
   becomeProbe(progress, verifiedIndex + 1);
   progress.mode = 'replicate';
@@ -185,12 +225,12 @@ export function becomeReplicate(leader: WindowOwner, progress: Progress, verifie
 }
 
 /**
- * The peer holds entries up to `verifiedIndex`, durable or not; what of them was not in the window belongs there
- * until it is durable. A window emptied by a loss would otherwise forget what the peer still has to write, and each
- * loss would let another window through to a peer whose disk hangs.
+ * Records that the peer has received the entries up to `verifiedIndex`, durable or not, and keeps them in the
+ * flow-control window until they are durable. A message loss clears the window, so without this, each loss
+ * would let another full window through to a peer whose disk is stalled.
  *
- * The size of what is not cached any more is unknown. It counts for all the room there is: it was evicted because
- * so much came after it, and the peer says when it is durable.
+ * The size of entries that are no longer cached is unknown, so they are assumed to fill the window. They were
+ * evicted because a lot of data followed them, and the peer will report when they are durable.
  */
 export function noteVerified(leader: WindowOwner, progress: Progress, verifiedIndex: Index): void {
   const { log, options, lastRound } = leader;
@@ -200,7 +240,8 @@ export function noteVerified(leader: WindowOwner, progress: Progress, verifiedIn
     lastSent + 1 < firstCachedIndex(log)
       ? Math.max(0, options.inflightBytesMax - progress.inflightBytes)
       : bytesBetween(log, lastSent, verifiedIndex);
-  // All of the window is verified then, so it may be told as one: the number of messages is not for this.
+  // The peer has received everything in the window, so extend the last record instead of adding one that
+  // would count against the message limit.
   const last = progress.inflight.pop();
   progress.inflightBytes -= last?.bytes ?? 0;
   noteSent(progress, { lastIndex: verifiedIndex, bytes: bytes + (last?.bytes ?? 0), round: lastRound });
@@ -218,7 +259,9 @@ export function becomeSnapshot(progress: Progress, transfer: SnapshotTransfer): 
   progress.transfer = transfer;
 }
 
-/** A full window holds back further appends; the last one may overshoot the bytes. */
+/**
+ * Returns whether the flow-control window allows another append. The last append may exceed the byte limit.
+ */
 export function windowHasRoom(progress: Progress, options: RaftOptions): boolean {
   return (
     progress.inflight.length < options.inflightMessagesMax &&
@@ -226,7 +269,7 @@ export function windowHasRoom(progress: Progress, options: RaftOptions): boolean
   );
 }
 
-/** An append of entries up to `lastIndex` was sent. */
+/** Records that an append with entries up to `lastIndex` was sent. */
 export function noteSent(
   progress: Progress,
   sent: { readonly lastIndex: Index; readonly bytes: number; readonly round: number },
@@ -236,7 +279,10 @@ export function noteSent(
   progress.inflightBytes += sent.bytes;
 }
 
-/** The peer durably holds everything up to `matchIndex`. False when that was known. */
+/**
+ * Records that the peer has durably stored all entries up to `matchIndex`. Returns false if that was already
+ * known.
+ */
 export function noteMatch(progress: Progress, matchIndex: Index): boolean {
   if (matchIndex <= progress.matchIndex) return false;
   progress.matchIndex = matchIndex;

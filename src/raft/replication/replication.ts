@@ -26,14 +26,16 @@ import { beginTransfer, endTransferAt, sendSnapshots } from './snapshot-transfer
 import { holdsLessThanItSaid, tellBootWentBack } from './went-back.ts';
 
 /**
- * The leader's side of log replication (paper 5.3). `replicate` runs once per drain and sends each peer
- * whatever its window allows; the handlers below only change what is known of a peer.
+ * The leader's side of log replication (paper 5.3). `replicate` runs in every `takeEffects()` call and sends
+ * each peer as much as its flow-control window allows. The response handlers below only update the peer's
+ * progress.
  */
 export function replicate(context: Context): void {
   const { state } = context;
   for (const progress of state.progress) {
     if (progress.nearlyFull && lastForNearlyFull(state) === null) continue;
-    // Below the floor only a snapshot helps; who was removed is not worth one.
+    // A peer that needs compacted entries must be sent a snapshot. That is not worth doing for a removed
+    // peer.
     if (progress.mode !== 'snapshot' && progress.nextIndex <= state.log.floorIndex) {
       if (progress.departing !== null) continue;
       beginTransfer(state, progress);
@@ -48,7 +50,11 @@ export function replicate(context: Context): void {
   sendSnapshots(context);
 }
 
-/** @param isTold - an append of this drain says how far the log is committed. */
+/**
+ * Sends the commit index to a peer as soon as entries that it forwarded are committed.
+ *
+ * @param hasSentAppend - Whether an append with the current commit index has just been sent to the peer.
+ */
 function tellCommitted(context: Context, progress: Progress, isTold: boolean): void {
   const { awaited } = progress;
   const { commitIndex } = context.state;
@@ -57,7 +63,7 @@ function tellCommitted(context: Context, progress: Progress, isTold: boolean): v
   progress.awaited = awaited.to > commitIndex ? { from: commitIndex + 1, to: awaited.to } : null;
 }
 
-/** The message's term is the own one. */
+/** Handles an AppendEntries response. The caller has checked that its term is the current term. */
 export function handleAppendEntriesResponse(
   context: Context,
   from: ReplicaId,
@@ -75,7 +81,7 @@ export function handleAppendEntriesResponse(
   else onAcknowledged(context, progress, message);
 }
 
-/** A peer said what it holds, in an append's or a heartbeat's answer. */
+/** Updates a peer's progress from the indexes in its AppendEntries or heartbeat response. */
 export function onAcknowledged(
   context: Context,
   progress: Progress,
@@ -83,7 +89,7 @@ export function onAcknowledged(
 ): void {
   if (noteMatch(progress, matchIndex)) {
     const { state } = context;
-    // With what is committed it has caught up.
+    // A peer that received a snapshot has caught up once it has all committed entries.
     if (progress.recoveringAt !== null)
       progress.recoveringAt = matchIndex < state.commitIndex ? state.now : null;
     advanceCommit(context);
@@ -92,7 +98,7 @@ export function onAcknowledged(
     endTransferAt(context, progress, { matchIndex, verifiedIndex });
     return;
   }
-  // In a probe nextIndex - 1 is where the logs were to be compared: they agree there.
+  // A probe compares the logs at nextIndex - 1, so this response shows that the probe succeeded.
   if (progress.mode === 'probe' && verifiedIndex >= progress.nextIndex - 1) {
     becomeReplicate(context.state, progress, verifiedIndex);
   } else if (progress.mode === 'replicate') {
@@ -100,7 +106,10 @@ export function onAcknowledged(
   }
 }
 
-/** After anything that may have moved a match index, the own one included. */
+/**
+ * Recomputes the leader's commit index. Call it whenever a match index may have changed, including the
+ * leader's own.
+ */
 export function advanceCommit(context: Context): void {
   const { state } = context;
   const commitIndex = quorumCommitIndex(state);
@@ -110,8 +119,9 @@ export function advanceCommit(context: Context): void {
 }
 
 /**
- * The storage answered a load. What it read is compared with the terms that memory holds: a disk that
- * gives back another entry than it was given must not spread it.
+ * Sends a peer the entries that were loaded from the storage for it. Their indexes and terms are first
+ * checked against the in-memory log, so that a disk that returns the wrong entries cannot spread them to
+ * other replicas.
  */
 export function onLoaded(context: Context, loadId: RequestId, entries: readonly Entry[] | null): void {
   const { state } = context;
@@ -121,7 +131,8 @@ export function onLoaded(context: Context, loadId: RequestId, entries: readonly 
   if (progress === undefined) return;
   progress.loading = null;
   if (entries === null || !isOwnRange(state, progress.nextIndex, entries)) {
-    // Ask again after the peer's next heartbeat answer, not at once: the disk may fail for a while.
+    // Retry after the peer's next heartbeat response instead of immediately, because the disk may keep
+    // failing for a while.
     becomeProbe(progress, progress.nextIndex);
     progress.probeRound = state.lastRound;
     return;
@@ -133,8 +144,9 @@ export function onLoaded(context: Context, loadId: RequestId, entries: readonly 
 }
 
 /**
- * The logs differ at `rejectedIndex`, or the peer's ends before it. Go back as far as both hints allow,
- * never to what it is known to hold. See `lastIndexNotAfterTerm` for the argument.
+ * Handles a failed consistency check: the peer's log conflicts at `rejectedIndex` or ends before it. The
+ * leader moves nextIndex back as far as the hint and its own log allow, but never to or below matchIndex. See
+ * `lastIndexNotAfterTerm` for the argument.
  */
 function onRejected(context: Context, from: ReplicaId, progress: Progress, message: AppendRejected): void {
   const { state } = context;
@@ -153,7 +165,8 @@ function onRejected(context: Context, from: ReplicaId, progress: Progress, messa
 function sendProbe(context: Context, progress: Progress): void {
   const { log, options, lastRound } = context.state;
   if (progress.probeRound !== null || progress.nextIndex <= log.floorIndex) return;
-  // Entries may come along, but none are loaded for a comparison that may well fail.
+  // A probe can carry cached entries. None are loaded from the storage for it, because it may well be
+  // rejected.
   const endIndex = endFor(context.state, progress);
   const batch = progress.inDoubt
     ? null
@@ -177,17 +190,23 @@ function sendEntries(context: Context, progress: Progress): void {
     noteSent(progress, { lastIndex, bytes: batch.bytes, round: state.lastRound });
   }
   if (!progress.inDoubt || progress.probeRound !== null) return;
-  // Where something before it is missing, the peer refuses it.
+  // Send an empty append as a probe. The peer rejects it if any earlier entries were lost.
   sendAppend(context, progress, []);
   progress.probeRound = state.lastRound;
 }
 
 /**
- * Who was removed gets the entry that says so, and learns nothing more.
+ * Returns the last index that the leader may send to a peer. A removed peer gets the log only up to the entry
+ * that removes it.
  *
- * A learner gets only what is committed. Else it may hold the latest entry of a leader that is lost, which no voter has. By its own
- * log it cannot campaign, and by that of a voter it may have a vote: a membership that makes it a voter may stand there, not committed.
- * It would refuse whoever could be elected, for ever (paper, 5.4.1). It waits for no longer: what is not committed is not applied.
+ * A learner gets only committed entries, to avoid this deadlock:
+ *
+ * 1. The learner receives the last entry of a leader that then fails, and no voter has that entry.
+ * 2. The voters' logs hold an uncommitted configuration that makes the learner a voter, so they may need its
+ *   vote. By its own log it is still a learner, so it does not campaign.
+ * 3. Its log is more up-to-date than theirs, so it refuses every candidate forever (paper 5.4.1).
+ *
+ * The restriction does not delay the learner's state machine, which applies only committed entries anyway.
  */
 function endFor(state: RaftState, { departing, nearlyFull, member }: Progress): Index {
   const isLearner = !isVoter(currentConfiguration(state), member);

@@ -15,22 +15,22 @@ import { hearInPassing } from './append-entries.ts';
 import type { ReceivingSnapshot } from './state.ts';
 
 /**
- * The follower's side of InstallSnapshot (paper 7). Chunks go to the storage one after the other, and what is
- * written is told to the leader. What was written stays when the leader goes: a later one with the same
- * snapshot goes on where it stopped. Once the storage has verified the whole and made it durable it is
- * installed, unless the log has got as far by itself.
+ * The follower's side of InstallSnapshot (paper 7). The follower writes chunks to the storage one at a time
+ * and reports its offset to the leader. A partial snapshot is kept across leader changes, so a new leader
+ * with the same snapshot can resume the transfer. Once the storage has verified the complete snapshot and
+ * made it durable, the follower installs it, unless its log has caught up in the meantime.
  */
 
-/** The message's term is the own one. */
+/** Handles a snapshot chunk. The caller has checked that its term is the current term. */
 export function handleInstallSnapshot(context: Context, from: ReplicaId, message: InstallSnapshot): void {
   const { state } = context;
   const acknowledgement = hearInPassing(context, from);
   const { snapshot } = message;
   if (snapshot.index <= state.settledIndex) {
     refuseConflict(state, snapshot);
-    // Everything up to the settled index is committed and in this log, and what is committed is in the
-    // leader's log too (paper 5.4.3). So the two are equal up to there, and the ordinary answer, as soon as
-    // that is durable, makes the leader go on from there.
+    // The follower does not need this snapshot. Its log holds the committed entries up to settledIndex, and
+    // so does the leader's (paper 5.4.3), so the logs match up to the snapshot's index. An ordinary
+    // acknowledgement, sent once those entries are durable, makes the leader continue from there.
     if (snapshot.index > state.verifiedIndex) state.verifiedIndex = snapshot.index;
     acknowledgement.appendOwed = true;
     return;
@@ -42,11 +42,14 @@ export function handleInstallSnapshot(context: Context, from: ReplicaId, message
   const receiving = receivingOf(context, message);
   if (receiving === null) return;
   if (isNews(receiving, message)) take(context, receiving, message);
-  // What is being written is answered when it is.
+  // Respond now only if no chunk is being written. Otherwise the response is sent when that write completes.
   else if (receiving.handedOffset === receiving.writtenOffset) answer(context, receiving);
 }
 
-/** As `refuseStaleAppend`: a leader of an older term learns of the present one. */
+/**
+ * Like `refuseStaleAppend`, for a snapshot chunk. The response carries the current term, which makes the old
+ * leader step down.
+ */
 export function refuseStaleSnapshot(context: Context, from: ReplicaId, { snapshot }: InstallSnapshot): void {
   send(context, from, {
     kind: 'InstallSnapshotResponse',
@@ -73,19 +76,25 @@ export function onSnapshotStored({ state }: Context, transferId: RequestId): voi
   receiving.stored = true;
 }
 
-/** The leader is not told at once: it asks, and hears that it has to begin anew. */
+/**
+ * Discards a snapshot that failed verification. The leader learns that it must restart the transfer when it
+ * next queries the offset.
+ */
 export function onSnapshotFailed({ state }: Context, transferId: RequestId): void {
   if (state.receiving !== null && isId(state.receiving, transferId)) state.receiving = null;
 }
 
-/** Once per drain: installs what is stored, and gives up what is of no use any more. */
+/**
+ * Installs an incoming snapshot once it is stored, or abandons a transfer that is no longer needed. Runs in
+ * every `takeEffects()` call.
+ */
 export function finishReceiving(context: Context): void {
   const { state } = context;
   const { receiving } = state;
   if (receiving === null) return;
   if (receiving.stored) {
-    // A range being applied is read from the log that the snapshot is about to replace, and its end must not
-    // be taken for news after a restored snapshot: the two take turns.
+    // Wait until the range being applied has finished. It is read from the log that the snapshot is about to
+    // replace, and its completion must not be reported after the restore.
     const isBusy = state.applyingIndex > state.appliedIndex;
     if (isBusy && !overtaken(state, receiving)) return;
     state.receiving = null;
@@ -95,7 +104,7 @@ export function finishReceiving(context: Context): void {
   }
 }
 
-/** Never moves the term, the commit index or what is applied back. */
+/** Installs a stored snapshot. This never decreases the term, the commit index or the applied index. */
 function install(context: Context, snapshot: SnapshotMeta): void {
   const { state } = context;
   const { index, term, configuration } = snapshot;
@@ -106,16 +115,17 @@ function install(context: Context, snapshot: SnapshotMeta): void {
   }
   const isHeld = termAt(state.log, index) === term;
   if (!isHeld) {
-    // What is committed is in the log of whoever leads this term, and so in whatever was found equal to it.
+    // The snapshot covers only committed entries, so it cannot conflict with the current leader's log, or
+    // with a prefix verified against that log.
     if (state.role === 'leader' || index <= state.verifiedIndex) refuseReplacement(state, snapshot);
-    // A campaign is judged by the log it began with.
+    // End any campaign in progress, because its vote requests described the log that is being replaced.
     becomeFollower(context, state.hardState.term, 'a snapshot replaced its log');
   }
   if (state.role === 'leader') return;
 
   moveFloor(context, { index, term, configuration });
   if (state.keepFrom <= index) state.keepFrom = index + 1;
-  // What the snapshot covers is committed, so every leader's log agrees with it (paper 5.4.3).
+  // The snapshot covers only committed entries, so it matches every leader's log (paper 5.4.3).
   if (state.verifiedIndex < index) state.verifiedIndex = index;
   advanceCommitIndex(context, index);
   if (state.owed.acknowledgement !== null) state.owed.acknowledgement.appendOwed = true;
@@ -129,11 +139,12 @@ function install(context: Context, snapshot: SnapshotMeta): void {
 }
 
 /**
- * The transfer that the message is about, begun if need be; null when it is late or has to wait.
+ * Returns the transfer that the message belongs to, starting a new one if necessary. Returns null if the
+ * message is outdated or must wait.
  *
- * A leader's snapshots only get later, so within a term an older one is an old message. A leader of a later
- * term may have an older snapshot, and nothing else to give. A transfer that is complete is left to end: it
- * takes no leader any more.
+ * A leader's snapshots only move forward, so an older snapshot in the same term indicates a delayed message.
+ * A leader of a later term may have only an older snapshot, so that one is accepted. A transfer that has
+ * received all its bytes is allowed to finish, because it no longer depends on any leader.
  */
 function receivingOf(context: Context, { term, snapshot }: InstallSnapshot): ReceivingSnapshot | null {
   const { state } = context;
@@ -160,7 +171,10 @@ function receivingOf(context: Context, { term, snapshot }: InstallSnapshot): Rec
   return state.receiving;
 }
 
-/** Whether it brings bytes that were not handed over. An empty snapshot is brought by the question itself. */
+/**
+ * Returns whether the chunk contains bytes not yet submitted to the storage. For an empty snapshot, the
+ * leader's offset query serves as the only chunk.
+ */
 function isNews(receiving: ReceivingSnapshot, { offset, data, snapshot }: InstallSnapshot): boolean {
   if (receiving.complete) return false;
   return snapshot.size === 0 || (data.length > 0 && offset + data.length > receiving.handedOffset);
@@ -170,15 +184,16 @@ function take(context: Context, receiving: ReceivingSnapshot, { offset, data }: 
   const { waiting } = receiving;
   const isThere = waiting.some((chunk) => chunk.offset === offset && chunk.data.length >= data.length);
   const room = context.state.options.snapshotChunksInflightMax;
-  // What finds no room is lost, and comes again.
+  // If the queue is full, drop the chunk. The leader will resend it.
   if (!isThere && (waiting.length < room || offset <= receiving.handedOffset)) waiting.push({ offset, data });
-  // With nothing being written there is a gap, and the answer says where.
+  // If the chunk starts beyond the expected offset and nothing is being written, an earlier chunk is missing.
+  // Report the expected offset.
   const isGap = offset > receiving.handedOffset && receiving.handedOffset === receiving.writtenOffset;
   if (isGap) answer(context, receiving);
   handNext(context, receiving);
 }
 
-/** Hands over the chunk that comes next, if the one before it is written. */
+/** Submits the next queued chunk to the storage, if the previous chunk has been written. */
 function handNext(context: Context, receiving: ReceivingSnapshot): void {
   const { snapshot, handedOffset, writtenOffset, transferId } = receiving;
   if (handedOffset > writtenOffset || receiving.complete) return;
@@ -196,7 +211,10 @@ function handNext(context: Context, receiving: ReceivingSnapshot): void {
   context.effects.push({ kind: 'receive-snapshot', transferId, snapshot, offset: handedOffset, data });
 }
 
-/** To the leader that sends it; one of another term asks for itself. */
+/**
+ * Reports the written offset to the leader that is sending the snapshot. A leader of a later term must query
+ * it first.
+ */
 function answer(context: Context, { snapshot, writtenOffset, term }: ReceivingSnapshot): void {
   const { hardState, owed } = context.state;
   if (owed.acknowledgement === null || term !== hardState.term) return;
@@ -223,18 +241,21 @@ function isId({ transferId }: ReceivingSnapshot, other: RequestId): boolean {
   return transferId.sequence === other.sequence && transferId.boot === other.boot;
 }
 
-/** A snapshot holds committed entries only; so does this log up to its settled index (paper 5.4.3). */
+/**
+ * Throws if the snapshot conflicts with a committed entry in the local log. Both hold only committed entries
+ * at that index, so they must agree (paper 5.4.3).
+ */
 function refuseConflict(state: RaftState, { index, term }: SnapshotMeta): void {
   const own = termAt(state.log, index);
   if (own === null || own === term) return;
   throw new InvariantViolation(
-    `a snapshot says that entry ${index} is of term ${term}, but ${index}/${own} is committed here`,
+    `the snapshot has term ${term} at index ${index}, but the local log has committed ${index}/${own}`,
   );
 }
 
 function refuseReplacement(state: RaftState, { index, term }: SnapshotMeta): never {
   throw new InvariantViolation(
-    `a snapshot of ${index}/${term} contradicts the log of term ${state.hardState.term}'s leader, ` +
-      `which has ${termAt(state.log, index) ?? 'nothing'} there`,
+    `the snapshot at ${index}/${term} conflicts with the log of the leader of term ${state.hardState.term}, ` +
+      `whose term at that index is ${termAt(state.log, index) ?? 'unknown'}`,
   );
 }

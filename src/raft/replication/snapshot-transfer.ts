@@ -11,21 +11,25 @@ import type { Progress, SnapshotTransfer } from './progress.ts';
 import { becomeReplicate, becomeSnapshot } from './progress.ts';
 
 /**
- * The leader's side of InstallSnapshot (paper 7). A peer that needs entries from below the floor is first
- * asked how far it is with the leader's snapshot: it may have a part of it from an earlier leader. From there
- * it gets chunk after chunk, a few under way at once, and answers with the offset it wants next.
+ * The leader's side of InstallSnapshot (paper 7). When a peer needs compacted entries, the leader first
+ * queries how much of the snapshot it has, since an earlier leader may have sent part of it. The leader then
+ * streams chunks from that offset, a few at a time, and the peer responds with the next offset that it needs.
  *
- * What is lost is noticed as lost appends are: after the answer to a later round of heartbeats the peer is asked how far
- * it is. So one that answers is never left waiting, and one that does not is sent nothing. The transfer is over when the peer
- * says, as of any entry, that it durably holds what the snapshot covers.
+ * Lost chunks are detected like lost appends: when the peer acknowledges a later heartbeat round, the leader
+ * queries its offset again. So a transfer to a responsive peer never gets stuck, and an unresponsive peer is
+ * sent no more data. The transfer ends when the peer acknowledges the snapshot's index as durable, as it
+ * would for any entry.
  */
 
-/** The peer's next entry lies below the floor. */
+/** Starts a snapshot transfer to a peer whose next entry has been compacted. */
 export function beginTransfer(state: RaftState, progress: Progress): void {
   becomeSnapshot(progress, newTransfer(state, 'begun'));
 }
 
-/** Once per drain: whatever may go. */
+/**
+ * Sends offset queries and loads chunks as far as flow control and the rate limit allow. Runs on the leader
+ * in every `takeEffects()` call.
+ */
 export function sendSnapshots(context: Context): void {
   const { state } = context;
   for (const progress of state.progress) {
@@ -46,7 +50,7 @@ export function sendSnapshots(context: Context): void {
   }
 }
 
-/** The storage answered. */
+/** Sends a snapshot chunk that the storage has loaded, or restarts the transfer if the load failed. */
 export function onSnapshotLoaded(context: Context, loadId: RequestId, data: Uint8Array | null): void {
   const { state } = context;
   const progress = state.progress.find(({ transfer }) => {
@@ -57,8 +61,8 @@ export function onSnapshotLoaded(context: Context, loadId: RequestId, data: Uint
   const loading = transfer?.loading;
   if (progress === undefined || transfer == null || loading == null) return;
   if (data === null || data.length !== loading.length) {
-    // Its file may be gone, with a later one in its place; or the disk fails for a while. So it begins anew
-    // with the latest, after the peer's next heartbeat answer.
+    // A newer snapshot may have replaced the file, or the disk may be failing temporarily. Restart with the
+    // latest snapshot after the peer's next heartbeat response.
     tell(context, progress, transfer, 'failed');
     restart(state, progress);
     return;
@@ -77,7 +81,7 @@ export function onSnapshotLoaded(context: Context, loadId: RequestId, data: Uint
   transfer.inflight.push({ endOffset: transfer.nextOffset, round: state.lastRound });
 }
 
-/** The message's term is the own one. */
+/** Handles an InstallSnapshot response. The caller has checked that its term is the current term. */
 export function handleInstallSnapshotResponse(
   context: Context,
   from: ReplicaId,
@@ -94,13 +98,16 @@ export function handleInstallSnapshotResponse(
     return;
   }
   const { transfer } = progress;
-  // The transfer is over, or another one runs: it came late.
+  // Ignore a late response for a transfer that has ended or been replaced.
   if (transfer === null || !isAbout(transfer, message)) return;
   if (message.offset > transfer.snapshot.size) drop(context, from.id, 'malformed');
   else onOffset(context, progress, transfer, message.offset);
 }
 
-/** The peer answered heartbeat round `round`. What it was sent before that round has come, or is lost or slow. */
+/**
+ * Updates a snapshot transfer when the peer acknowledges heartbeat round `round`. Unacknowledged chunks sent
+ * before that round may be lost, so they are marked as in doubt.
+ */
 export function onTransferRound(progress: Progress, round: number): void {
   const { transfer } = progress;
   if (transfer === null) return;
@@ -108,7 +115,10 @@ export function onTransferRound(progress: Progress, round: number): void {
   transfer.inDoubt = transfer.inflight.some((sent) => sent.round < round);
 }
 
-/** The peer said what it durably holds. Once that is what the snapshot covers, the log goes on from there. */
+/**
+ * Ends the snapshot transfer and resumes log replication once the peer's durable index shows that it no
+ * longer needs the snapshot.
+ */
 export function endTransferAt(
   context: Context,
   progress: Progress,
@@ -118,16 +128,18 @@ export function endTransferAt(
   const { floorIndex } = context.state.log;
   if (transfer === null) return;
   if (matchIndex >= transfer.snapshot.index) tell(context, progress, transfer, 'completed');
-  // It may also hold the log from the floor on, and have needed no snapshot: a late refusal said otherwise.
+  // The peer may also have the log up to the compaction point already, if a delayed rejection started an
+  // unnecessary transfer.
   else if (matchIndex < floorIndex) return;
   becomeReplicate(context.state, progress, verifiedIndex);
   progress.recoveringAt = matchIndex < context.state.commitIndex ? context.state.now : null;
 }
 
 /**
- * An offset below the acknowledged one is an old answer as long as all goes well. Once something was lost, or
- * all was written and nothing comes of it, it is the truth: what the peer had was not the snapshot, and it
- * begins anew.
+ * Updates the transfer from the offset that the peer reports. An offset below the acknowledged one is
+ * normally a delayed response and is ignored. It is trusted after a suspected loss, or if the peer had
+ * already written the entire snapshot: the peer has then discarded its data, for example after failed
+ * verification, and the transfer resumes from that offset.
  */
 function onOffset(context: Context, progress: Progress, transfer: SnapshotTransfer, offset: number): void {
   const { now, lastRound } = context.state;
@@ -145,7 +157,7 @@ function onOffset(context: Context, progress: Progress, transfer: SnapshotTransf
     transfer.inflight = transfer.inflight.filter(({ endOffset }) => endOffset > offset);
     if (offset > transfer.nextOffset) goTo(transfer, offset);
   } else if (offset === acknowledgedOffset && transfer.inDoubt) {
-    // The question came behind the chunks, and these did not come.
+    // The query was sent after the chunks and the offset has not moved, so the chunks were lost.
     goTo(transfer, offset);
     transfer.cautious = true;
   } else if (offset < acknowledgedOffset && (isUnsure || acknowledgedOffset === snapshot.size)) {
@@ -155,7 +167,8 @@ function onOffset(context: Context, progress: Progress, transfer: SnapshotTransf
   } else {
     return;
   }
-  // It has all of it: give it until the next round to make it durable before it is asked again.
+  // The peer has the entire snapshot. Give it until the next heartbeat round to make it durable before
+  // querying again.
   if (offset === snapshot.size) transfer.askedRound = lastRound;
 }
 
@@ -167,7 +180,10 @@ function goTo(transfer: SnapshotTransfer, offset: number): void {
   transfer.loading = null;
 }
 
-/** A transfer of a snapshot that the log does not continue any more would end with another one. */
+/**
+ * Switches the transfer to the latest snapshot if no data has been sent yet, or if the log has been compacted
+ * past the one being sent. In the second case the peer would need another snapshot afterwards anyway.
+ */
 function followFloor(state: RaftState, progress: Progress, transfer: SnapshotTransfer): void {
   const { snapshot, acknowledgedOffset } = transfer;
   const isLatest = snapshot.index === state.snapshot?.index;
@@ -181,7 +197,10 @@ function restart(state: RaftState, progress: Progress): void {
   becomeSnapshot(progress, { ...newTransfer(state, 'restarted'), askedRound: state.lastRound });
 }
 
-/** When nothing is known yet, when something may be lost, and when everything is written. */
+/**
+ * Queries the peer's offset at the start of a transfer, after a suspected loss, and once all bytes have been
+ * written.
+ */
 function askHowFar(context: Context, progress: Progress, transfer: SnapshotTransfer): void {
   const { state } = context;
   const { snapshot, acknowledgedOffset, askedRound, inDoubt } = transfer;
@@ -197,7 +216,9 @@ function askHowFar(context: Context, progress: Progress, transfer: SnapshotTrans
   });
 }
 
-/** The next peer after the last one served that has room for a chunk. */
+/**
+ * Returns the next peer, in round-robin order, that can be sent a snapshot chunk, or null if there is none.
+ */
 function nextServed(
   state: RaftState,
 ): { readonly progress: Progress; readonly transfer: SnapshotTransfer } | null {
@@ -239,7 +260,7 @@ function newTransfer(state: RaftState, begins: SnapshotTransfer['begins']): Snap
   const { snapshot, log } = state;
   if (snapshot === null || snapshot.index < log.floorIndex) {
     throw new InvariantViolation(
-      `the log begins after ${log.floorIndex}, and the latest snapshot is ${snapshot?.index ?? 'none'}`,
+      `the log begins after ${log.floorIndex}, but the latest snapshot is ${snapshot?.index ?? 'none'}`,
     );
   }
   return {

@@ -2,43 +2,59 @@ import type { MemberId, RequestId } from '../identity.ts';
 import type { Term } from '../log/entry.ts';
 import type { SnapshotMeta } from '../log/snapshot.ts';
 
-/** What the core remembers of replication, besides a leader's view of each peer (progress.ts). */
+/** The core's replication state, apart from the leader's per-peer progress (progress.ts). */
 
-/** What is known of the boots of one member. */
+/** The latest known boot (process run) of one member. */
 export interface KnownBoot {
   readonly member: MemberId;
-  /** The highest heard. */
+  /** The highest boot number seen from the member. */
   boot: number;
-  /** When that boot was last heard, in the core's time. What this process slept through since is no silence: it moves on. */
+  /**
+   * The time of the last message from that boot, on the core's clock. It is moved forward by any time that
+   * this process was paused, which must not count as the member's silence.
+   */
   heardAt: number;
-  /** Leader: the latest heartbeat round when this boot was first heard. */
+  /** On a leader, the latest heartbeat round at the time this boot was first seen. */
   sinceRound: number;
 }
 
-/** Bytes go out no faster than `snapshotBytesPerSecondMax`, to all peers together and to each in turn. */
+/**
+ * The rate limiter for snapshot chunks. It enforces `snapshotBytesPerSecondMax` across all peers, and serves
+ * them in round-robin order.
+ */
 export interface SnapshotPacing {
-  /** No chunk goes before; null when one may. */
+  /** The earliest time at which the next chunk may be sent, or null if there is no restriction. */
   until: number | null;
-  /** Who got the last one. */
+  /** The peer that was sent the last chunk. */
   served: MemberId | null;
 }
 
 export const noPacing: SnapshotPacing = { until: null, served: null };
 
-/** A leader's snapshot on its way to this replica; see snapshot-receive.ts. */
+/** A snapshot that this replica is receiving from a leader; see snapshot-receive.ts. */
 export interface ReceivingSnapshot {
   readonly transferId: RequestId;
   readonly snapshot: SnapshotMeta;
-  /** The latest term whose leader sent it. */
+  /** The latest term in which a leader sent this snapshot. */
   term: Term;
-  /** Everything before it was handed to the storage; one chunk at a time. */
+  /** The offset up to which data has been submitted to the storage, one chunk at a time. */
   handedOffset: number;
-  /** Everything before it is written: what the leader is told. `<= handedOffset` */
+  /**
+   * The offset up to which data has been written, which is reported to the leader. It never exceeds the
+   * submitted offset.
+   */
   writtenOffset: number;
-  /** Chunks that came while another was being written, or before their turn; few, in no order. */
+  /**
+   * A small, unordered queue of chunks that arrived out of order or while another chunk was being written.
+   */
   waiting: { readonly offset: number; readonly data: Uint8Array }[];
-  /** Its last byte was handed over: it ends by itself, as stored or failed. */
+  /**
+   * Whether the last byte has been submitted to the storage. The transfer then ends as stored or failed
+   * without further messages.
+   */
   complete: boolean;
-  /** It is durable and verified, and is installed as soon as nothing is being applied. */
+  /**
+   * Whether the snapshot is verified and durable. It is installed as soon as no entries are being applied.
+   */
   stored: boolean;
 }

@@ -9,13 +9,15 @@ import { isSilent } from './presence.ts';
 import type { Progress } from './progress.ts';
 
 /**
- * How a leader notices that a data directory was copied, or put back from an earlier day (docs/identity.md). What such a run
- * says of votes and entries is not to be relied upon, so it is told, and becomes another server.
+ * Lets the leader detect that a peer's data directory was copied or restored from an older backup
+ * (docs/identity.md). Such a peer may have lost votes and acknowledged entries, so the leader notifies it,
+ * and it rejoins as a new server.
  */
 
 /**
- * A late message of an earlier boot proves nothing. An answer to a heartbeat that was sent after a later boot
- * had been heard does: that earlier boot runs now, so the directory was copied or rolled back.
+ * Returns whether the sender's boot number has gone backwards. A message with an older boot number proves
+ * nothing by itself, because it may have been delayed. A response to a heartbeat that was sent after the
+ * newer boot was seen does: the older boot is running now, so its data directory was copied or rolled back.
  */
 export function bootWentBack(state: RaftState, from: ReplicaId, message: RaftMessage): boolean {
   if (state.role !== 'leader' || message.kind !== 'HeartbeatResponse') return false;
@@ -25,12 +27,16 @@ export function bootWentBack(state: RaftState, from: ReplicaId, message: RaftMes
 }
 
 /**
- * Whether the peer holds less than an earlier boot of it acknowledged to this very leader. A log that holds that can agree
- * with this one at least up to there: terms never fall along the leader's log, so none before the place of the probe is
- * later than the probe's.
+ * Returns whether a rejection shows that the peer lacks entries that it acknowledged to this leader before it
+ * restarted.
  *
- * One that says that its disk lost entries takes care of what it said by itself (damage.ts), and may go on to lack what was
- * acknowledged and is not committed. So the leader forgets what it heard of its earlier boots.
+ * Suppose the peer still has the leader's entries up to `earlierMatchIndex`, and rejects a probe at or above
+ * that index. Terms never decrease along the leader's log, so none of those entries has a term above the
+ * probe's. The peer's hint would then be at least `earlierMatchIndex`. A lower hint therefore proves that
+ * entries were lost.
+ *
+ * A peer that sets `incomplete` has detected the loss and handles it itself (damage.ts). It may never regain
+ * entries that it acknowledged but that were not committed, so the leader resets `earlierMatchIndex` for it.
  */
 export function holdsLessThanItSaid(
   { earlierMatchIndex }: Progress,
