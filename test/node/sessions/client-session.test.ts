@@ -23,7 +23,7 @@ const refused = (reason: Extract<SessionOutcome, { kind: 'refused' }>['reason'])
   why: 'so',
 });
 
-/** A session at a node that answers as told. */
+/** Creates a session on a fake node that responds with whatever `answer` returns. */
 function world(
   answer: (record: Unstamped, attempt: number) => SessionOutcome | Error | Promise<SessionOutcome>,
   resume?: SessionToken,
@@ -54,8 +54,8 @@ function world(
 }
 const never = () => new Promise<SessionOutcome>(() => {});
 
-describe('sequences', () => {
-  it('count up from 1, and what was answered is acknowledged with the next', async () => {
+describe('the sequence numbers of a session', () => {
+  it('count up from 1, and each command acknowledges the results received before it', async () => {
     const { session, sequences } = world(() => executed('ok'));
     for (const command of ['a', 'b', 'c']) await session.propose(command);
     expect(sequences()).toEqual([
@@ -71,7 +71,7 @@ describe('sequences', () => {
     });
   });
 
-  it('stay unanswered through every error but a command too large, and are retried as they are', async () => {
+  it('stay unanswered after any error except an oversized command, and are reused by retries', async () => {
     const errors = [new NotLeader(null), new OutcomeUnknown('late'), new ProposalDropped('overwritten')];
     const { session, sequences } = world((_record, attempt) => errors[attempt - 1] ?? executed('first'));
     await expect(session.propose('too large')).rejects.toBeInstanceOf(ProposalDropped);
@@ -85,23 +85,25 @@ describe('sequences', () => {
     expect(session.unanswered).toEqual([]);
   });
 
-  it('that were answered, given up or never assigned are not retried', async () => {
+  it('cannot be retried once answered or given up, or if never assigned', async () => {
     const { session } = world((_record, attempt) => (attempt === 1 ? executed('ok') : new NotLeader(null)));
     await session.propose('a');
     await expect(session.retry('a')).rejects.toThrow(RangeError);
-    await expect(session.retry('a', { sequence: 1 })).rejects.toThrow(/sequence 1 is not unanswered/);
+    await expect(session.retry('a', { sequence: 1 })).rejects.toThrow(
+      /cannot retry sequence 1: it is not among the unanswered commands/,
+    );
     await expect(session.retry('a', { sequence: 7 })).rejects.toThrow(RangeError);
     await expect(session.propose('b')).rejects.toThrow(NotLeader);
     await expect(session.propose('c')).rejects.toThrow(NotLeader);
-    await expect(session.retry('b')).rejects.toThrow(/say which sequence to retry: 2, 3 are unanswered/);
+    await expect(session.retry('b')).rejects.toThrow(/specify which sequence to retry: 2, 3 are unanswered/);
     session.giveUp(2);
     await expect(session.retry('b', { sequence: 2 })).rejects.toThrow(RangeError);
     await expect(session.retry('c')).rejects.toThrow(NotLeader);
   });
 });
 
-describe('the window', () => {
-  it('is full when so many follow the lowest unanswered, whatever of them is answered', async () => {
+describe('the window of a session', () => {
+  it('is counted from the lowest unanswered command, even if later ones have been answered', async () => {
     const { session, sent } = world((record) =>
       record.kind === 'command' && record.sequence === 1 ? never() : executed('ok'),
     );
@@ -121,8 +123,8 @@ describe('the window', () => {
   });
 });
 
-describe('an error of the session', () => {
-  it('says that nothing was applied when it was the only attempt, and not when there were others', async () => {
+describe('a session error', () => {
+  it('has outcomeKnown only if no other attempt can have been applied', async () => {
     const only = world(() => refused('session-gone'));
     const error = await only.session.propose('x').catch((e: unknown) => e);
     expect(error).toBeInstanceOf(SessionExpired);
@@ -147,14 +149,14 @@ describe('an error of the session', () => {
     await expect(resumed.session.retry('x')).rejects.toMatchObject({ outcomeKnown: false });
   });
 
-  it('says nothing of a sequence that may have been sent after the token was stored', async () => {
-    // As documented: stored with the command, before it was sent; then that process was gone.
+  it('has an unknown outcome in a resumed session, because the command may have been sent after the token was stored', async () => {
+    // As documented, the token is stored with the command before it is sent. That process then crashes.
     const stored = newSessionToken({ id, window: 3 });
     const { session } = world(() => refused('session-gone'), JSON.parse(JSON.stringify(stored)));
     await expect(session.propose('x')).rejects.toMatchObject({ outcomeKnown: false });
   });
 
-  it('takes another attempt that is still under way into account', async () => {
+  it('has an unknown outcome while another attempt is still in flight', async () => {
     const { session } = world((_record, attempt) => (attempt === 1 ? never() : refused('session-gone')));
     void session.propose('x');
     await expect(session.retry('x')).rejects.toMatchObject({ outcomeKnown: false });
@@ -166,15 +168,15 @@ describe('an error of the session', () => {
     ['result-dropped', SessionExpired],
     ['beyond-window', SessionRefused],
     ['malformed', SessionRefused],
-  ] as const)('%s is a %o', async (reason, type) => {
+  ] as const)('with the reason %s is a %o', async (reason, type) => {
     const { session } = world(() => refused(reason));
     await expect(session.propose('x')).rejects.toBeInstanceOf(type);
     await expect(session.retry('x')).rejects.toMatchObject({ reason });
   });
 });
 
-describe('closing', () => {
-  it('is done once, and takes a session that is gone for closed', async () => {
+describe('closing a session', () => {
+  it('proposes only one close entry, and succeeds if the session no longer exists', async () => {
     for (const outcome of [{ kind: 'closed' } as const, refused('session-gone')]) {
       const { session, sequences } = world(() => outcome);
       await session.close();
@@ -185,7 +187,7 @@ describe('closing', () => {
     }
   });
 
-  it('leaves in doubt what an earlier attempt may have done', async () => {
+  it('leaves the outcome of an earlier attempt unknown', async () => {
     const { session } = world((record) =>
       record.kind === 'close' ? { kind: 'closed' } : new OutcomeUnknown('late'),
     );
@@ -195,7 +197,7 @@ describe('closing', () => {
     await expect(session.propose('y')).rejects.toMatchObject({ reason: 'session-gone', outcomeKnown: true });
   });
 
-  it('that failed may be tried again', async () => {
+  it('can be retried after a failure', async () => {
     const { session, sequences } = world((_r, attempt) =>
       attempt === 1 ? new NotLeader(null) : { kind: 'closed' },
     );
@@ -205,10 +207,10 @@ describe('closing', () => {
   });
 });
 
-describe('a token', () => {
+describe('a session token', () => {
   const sound = { id: `5.${id.salt}`, unanswered: [2, 4], nextSequence: 5, window: 3 };
 
-  it('goes through JSON, and the session goes on where it was', async () => {
+  it('survives a JSON round trip, and resumes the session where it left off', async () => {
     const { session, sequences } = world(() => executed('ok'), JSON.parse(JSON.stringify(sound)));
     expect(session.token).toEqual(sound);
     expect(await session.retry('d', { sequence: 4 })).toBe('ok');
@@ -223,20 +225,20 @@ describe('a token', () => {
   });
 
   it.each([
-    ['no object', null],
+    ['a null value', null],
     ['no id', { ...sound, id: undefined }],
     ['an id without salt', { ...sound, id: '5' }],
     ['the id of entry 0', { ...sound, id: `0.${id.salt}` }],
-    ['an id with more than a salt', { ...sound, id: `5.${id.salt}0` }],
+    ['an id with an overlong salt', { ...sound, id: `5.${id.salt}0` }],
     ['a next sequence of 0', { ...sound, nextSequence: 0, unanswered: [] }],
     ['no window', { ...sound, window: undefined }],
-    ['unanswered that is no list', { ...sound, unanswered: 2 }],
-    ['unanswered twice', { ...sound, unanswered: [2, 2] }],
-    ['unanswered out of order', { ...sound, unanswered: [4, 2] }],
-    ['unanswered that was never assigned', { ...sound, unanswered: [2, 5] }],
-    ['unanswered that is no number', { ...sound, unanswered: ['2'] }],
-    ['more unanswered than the window', { ...sound, unanswered: [1, 4] }],
+    ['an `unanswered` that is not an array', { ...sound, unanswered: 2 }],
+    ['a duplicate unanswered sequence', { ...sound, unanswered: [2, 2] }],
+    ['unanswered sequences out of order', { ...sound, unanswered: [4, 2] }],
+    ['an unanswered sequence that was never assigned', { ...sound, unanswered: [2, 5] }],
+    ['an unanswered sequence that is not a number', { ...sound, unanswered: ['2'] }],
+    ['unanswered sequences that exceed the window', { ...sound, unanswered: [1, 4] }],
   ])('with %s is refused', (_what, token) => {
-    expect(() => world(() => executed('ok'), token as never)).toThrow(/this is no token of a session/);
+    expect(() => world(() => executed('ok'), token as never)).toThrow(/invalid session token/);
   });
 });

@@ -3,7 +3,7 @@ import { Closed, CommandRefused, OutcomeUnknown, ProposalDropped } from '../../.
 import { keepAsking } from '../../../src/node/sessions/keep-asking.ts';
 import { ManualClock } from '../manual-clock.ts';
 
-/** Attempts that each take 40 ms and end like this. */
+/** Runs a call with a 100 ms timeout whose attempts each take 40 ms and end with the given outcomes. */
 async function ask(outcomes: readonly unknown[], signal?: AbortSignal) {
   const clock = new ManualClock();
   const given: (number | undefined)[] = [];
@@ -24,8 +24,8 @@ async function ask(outcomes: readonly unknown[], signal?: AbortSignal) {
 
 const unknown = new OutcomeUnknown('lost');
 
-describe('an outcome that is lost is asked for again', () => {
-  it('in the time that is left', async () => {
+describe('an attempt with an unknown outcome', () => {
+  it('is retried with the remaining time until the call times out', async () => {
     expect(await ask([unknown, 'result'])).toEqual({ outcome: 'result', given: [100, 60], lost: 1 });
     expect(await ask([unknown, unknown, unknown, 'late'])).toEqual({
       outcome: unknown,
@@ -34,11 +34,11 @@ describe('an outcome that is lost is asked for again', () => {
     });
   });
 
-  it('but not once the caller has gone', async () => {
+  it('is not retried once the caller has aborted', async () => {
     expect(await ask([unknown, 'result'], AbortSignal.abort())).toMatchObject({ outcome: unknown, lost: 0 });
   });
 
-  it('and stays unknown when the next attempt surely had no effect', async () => {
+  it('leaves the outcome unknown even if the next attempt certainly had no effect', async () => {
     for (const refusal of [new ProposalDropped('late'), new Closed()]) {
       expect((await ask([refusal])).outcome).toBe(refusal);
       const { outcome } = await ask([unknown, refusal]);
@@ -46,7 +46,7 @@ describe('an outcome that is lost is asked for again', () => {
     }
   });
 
-  it('unless the state machine has decided', async () => {
+  it('is distinct from a refusal by the state machine, which is thrown without a retry', async () => {
     const refusal = new CommandRefused('too much');
     expect((await ask([refusal])).outcome).toBe(refusal);
   });

@@ -5,15 +5,15 @@ interface NaiveSession {
   readonly timeoutMs: number;
   readonly window: number;
   activeAt: number;
-  /** The number of the entry that it was active with last: who is evicted first. */
+  /** The index of the session's latest entry. The session with the lowest is evicted first. */
   activeWith: number;
   lowest: number;
   readonly executed: { sequence: number; with: number; result: string | null }[];
 }
 
 /**
- * A table of sessions that is plain to see through: lists, searched from one end to the other, after each entry.
- * What it says of an entry is one line.
+ * A deliberately simple reference implementation of the session table, which scans plain arrays after every
+ * entry. `apply` describes each outcome in one line.
  */
 export class NaiveTable {
   sessions: NaiveSession[] = [];
@@ -77,7 +77,9 @@ export class NaiveTable {
     }
   }
 
-  /** What counts: the results that anybody could still be answered with. */
+  /**
+   * Returns the results that a retry could still receive, which are those that count towards the byte limit.
+   */
   kept() {
     return this.sessions.flatMap((s) =>
       s.executed.filter((e) => e.sequence >= s.lowest && e.result !== null),

@@ -35,8 +35,8 @@ const records: fc.Arbitrary<SessionRecord> = fc.oneof(
 const plain = (record: object): object =>
   'command' in record ? { ...record, command: [...(record.command as Uint8Array)] } : record;
 
-describe('a record of a session', () => {
-  it('comes out as it went in, whatever its numbers', () => {
+describe('a session record', () => {
+  it('survives encoding and parsing with any valid field values', () => {
     fc.assert(
       fc.property(records, (record) => {
         expect(plain(parseSessionRecord(encodeSessionRecord(record, record.stampMs)))).toEqual(plain(record));
@@ -44,14 +44,14 @@ describe('a record of a session', () => {
     );
   });
 
-  it("holds the user's command as it is, at its end", () => {
+  it("ends with the user's command, unchanged", () => {
     const command = new Uint8Array([1, 2, 3]);
     const record = { kind: 'command' as const, id: { index: 1, salt: '0'.repeat(16) } };
     const bytes = encodeSessionRecord({ ...record, sequence: 1, lowestUnanswered: 1, command }, 1);
     expect([...bytes.subarray(-3)]).toEqual([1, 2, 3]);
   });
 
-  it('is malformed, not an error, when bytes are missing, added or senseless', () => {
+  it('is reported as malformed, without throwing, if it is truncated or has extra bytes', () => {
     fc.assert(
       fc.property(records, fc.nat(), (record, cut) => {
         const bytes = encodeSessionRecord(record, record.stampMs);
@@ -66,10 +66,10 @@ describe('a record of a session', () => {
   it.each([
     ['nothing', []],
     ['version 0', [0, 0]],
-    ['a kind that is none', [1, 9, 0, 0, 0, 0, 0, 0, 0, 0]],
-    ['a stamp that is no number', [1, 0, 0, 0, 0, 0, 0, 0, 0xf8, 0x7f]],
-    ['a stamp below zero', [1, 0, 0, 0, 0, 0, 0, 0, 0xf0, 0xbf]],
-    ['a stamp with a fraction', [1, 0, 0, 0, 0, 0, 0, 0, 0xe0, 0x3f]],
+    ['an unknown kind', [1, 9, 0, 0, 0, 0, 0, 0, 0, 0]],
+    ['a timestamp that is NaN', [1, 0, 0, 0, 0, 0, 0, 0, 0xf8, 0x7f]],
+    ['a negative timestamp', [1, 0, 0, 0, 0, 0, 0, 0, 0xf0, 0xbf]],
+    ['a fractional timestamp', [1, 0, 0, 0, 0, 0, 0, 0, 0xe0, 0x3f]],
   ])('is malformed: %s', (_what, bytes) => {
     expect(parseSessionRecord(new Uint8Array(bytes)).kind).toBe('malformed');
   });
@@ -86,7 +86,7 @@ describe('a record of a session', () => {
     expect(parseSessionRecord(bytes).kind).toBe('malformed');
   });
 
-  it('of a later version stops whoever does not know it, for those who do may apply it', () => {
+  it('of a later version throws instead of being refused, because newer replicas may apply it', () => {
     expect(() => parseSessionRecord(new Uint8Array([2, 0]))).toThrow(UnknownRecordVersion);
   });
 });

@@ -23,7 +23,7 @@ function world(size = 1) {
 }
 
 describe('an idle leader', () => {
-  it('with sessions proposes the time every half of a step', () => {
+  it('with sessions proposes a timestamp entry every half time step', () => {
     const { clock, proposed, stamps } = world();
     stamps.look(leader);
     clock.advance(49);
@@ -34,7 +34,7 @@ describe('an idle leader', () => {
     expect(proposed).toEqual([550, 600, 650, 700]);
   });
 
-  it('without sessions proposes nothing and sets no timer, and begins with the first', () => {
+  it('without sessions proposes nothing and sets no timer until the first session is opened', () => {
     const { clock, table, proposed, stamps } = world(0);
     stamps.look(leader);
     clock.advance(10_000);
@@ -49,7 +49,7 @@ describe('an idle leader', () => {
     expect([proposed.length, clock.timersSet]).toEqual([1, 0]);
   });
 
-  it('that lost its office, or its core, proposes nothing any more', () => {
+  it('stops proposing timestamps when it steps down or its core stops', () => {
     for (const lost of [follower, null]) {
       const { clock, proposed, stamps } = world();
       stamps.look(leader);
@@ -61,7 +61,7 @@ describe('an idle leader', () => {
 });
 
 describe('a busy leader', () => {
-  it('proposes no entry of its own: every session entry carries the time', () => {
+  it('proposes no timestamp entries, because every session entry carries the time', () => {
     const { clock, proposed, stamps } = world();
     stamps.look(leader);
     const stamped: number[] = [];
@@ -76,7 +76,7 @@ describe('a busy leader', () => {
   });
 });
 
-it('a follower stamps nothing that would move time', () => {
+it('a follower uses the timestamp 0, which does not advance replicated time', () => {
   const { stamps } = world();
   expect(stamps.stamp()).toBe(0);
   stamps.look(follower);

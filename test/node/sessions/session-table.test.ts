@@ -36,14 +36,17 @@ const send = (
   command: Buffer.from(text),
 });
 
-/** A table and the state machine behind it, which counts what is executed; told entry by entry. */
+/**
+ * Applies entries one by one to a session table and a fake state machine that records the commands it
+ * executes.
+ */
 class Told {
   readonly counts = newCounts();
   table = new SessionTable(this.counts);
   executed: string[] = [];
   #index = 0;
 
-  /** The next entry, and what became of it in one line. */
+  /** Applies the next entry and describes its outcome in one line. */
   apply(record: SessionRecord): string {
     this.#index += 1;
     const verdict = this.table.apply(this.#index, record);
@@ -57,7 +60,7 @@ class Told {
     return lineOf(verdict);
   }
 
-  /** Through the bytes of a snapshot, in chunks of this length. */
+  /** Replaces the table with one restored from its own snapshot, read in chunks of this length. */
   async restart(chunkBytes: number): Promise<void> {
     const bytes = await bytesOf(withSnapshotHead(this.table.content(), [Buffer.from('user')]));
     const chunks = (async function* () {
@@ -66,7 +69,7 @@ class Told {
     const reader = new ChunkReader(chunks);
     this.table = SessionTable.restored(await readSnapshotHead(reader, bytes.length), this.counts);
     expect((await bytesOf(reader.rest())).toString()).toBe('user');
-    // Equal tables, equal bytes.
+    // Equal tables must encode to equal bytes.
     const again = await bytesOf(withSnapshotHead(this.table.content(), [Buffer.from('user')]));
     expect(again.equals(bytes)).toBe(true);
   }
@@ -85,8 +88,8 @@ function lineOf(verdict: ReturnType<SessionTable['apply']>): string {
   }
 }
 
-describe('a retry', () => {
-  it('is answered with the first result, and nothing is executed', () => {
+describe('a retried session command', () => {
+  it('is answered with the first result and is not executed again', () => {
     const told = new Told();
     told.apply(open());
     expect(told.apply(send(1, 1))).toBe('executed x@2');
@@ -97,13 +100,13 @@ describe('a retry', () => {
     expect(told.counts.repeated).toBe(2);
   });
 
-  it('of what was acknowledged is refused, and so is anything below', () => {
+  it('is refused if its sequence number has been acknowledged, even if it was never executed', () => {
     const told = new Told();
     told.apply(open());
     told.apply(send(1, 1));
     expect(told.apply(send(1, 3, { lowest: 3 }))).toBe('executed x@3');
     expect(told.apply(send(1, 1))).toBe('refused acknowledged');
-    // Never executed at all: the client gave it up.
+    // This command was never executed, because the client gave it up.
     expect(told.apply(send(1, 2))).toBe('refused acknowledged');
     expect(told.apply(send(1, 3))).toBe('repeated x@3');
   });
@@ -112,7 +115,7 @@ describe('a retry', () => {
     ['closed', (told: Told) => told.apply({ kind: 'close', stampMs: 0, id: { index: 1, salt } })],
     ['expired', (told: Told) => [25, 50, 75, 100, 125].map((at) => told.apply(time(at)))],
     ['evicted', (told: Told) => [1, 2, 3].map(() => told.apply(open()))],
-  ])('in a session that was %s is refused, and never executed as new', (_how, end) => {
+  ])('in a session that was %s is refused, and is not executed again', (_how, end) => {
     const told = new Told();
     told.apply(open());
     told.apply(send(1, 1));
@@ -122,7 +125,7 @@ describe('a retry', () => {
     expect(told.executed).toEqual(['x']);
   });
 
-  it('whose result had to make place is refused, and not executed as new', () => {
+  it('is refused, and not executed again, if its result was evicted', () => {
     const told = new Told();
     told.apply(open());
     told.apply(send(1, 1, { text: '0123456789' }));
@@ -133,7 +136,7 @@ describe('a retry', () => {
     expect(told.executed).toHaveLength(2);
   });
 
-  it('of a result larger than all may be together finds it dropped, and the others kept', () => {
+  it('is refused if its result alone exceeded the byte limit, which evicts no other results', () => {
     const told = new Told();
     told.apply(open());
     told.apply(send(1, 1));
@@ -142,15 +145,15 @@ describe('a retry', () => {
     expect(told.apply(send(1, 1))).toBe('repeated x@2');
   });
 
-  it('with the index of a session and another salt belongs to another cluster, and is refused', () => {
+  it('is refused if its session id has the right index but the salt of another cluster', () => {
     const told = new Told();
     told.apply(open());
     expect(told.apply(send(1, 1, { salt: 'cd'.repeat(8) }))).toBe('refused session-gone');
   });
 });
 
-describe('the window', () => {
-  it('ends exactly so far above the lowest unanswered', () => {
+describe('the window of a session', () => {
+  it('admits exactly `window` sequence numbers, starting at the lowest unanswered', () => {
     const told = new Told();
     told.apply(open());
     expect(told.apply(send(1, 3))).toBe('executed x@2');
@@ -161,7 +164,7 @@ describe('the window', () => {
 });
 
 describe('replicated time', () => {
-  it('never goes back, and by one step forward at most', () => {
+  it('never goes backwards, and advances by at most one step per entry', () => {
     const told = new Told();
     told.apply(open());
     for (const [stamp, expected] of [
@@ -185,7 +188,7 @@ describe('replicated time', () => {
     expect([told.table.size, told.counts.expired]).toEqual([0, 1]);
   });
 
-  it('does not expire a session that is used, however long it lives', () => {
+  it('does not expire a session that stays active, however old it is', () => {
     const told = new Told();
     told.apply(open());
     for (let stamp = 20; stamp < 1_000; stamp += 20) {
@@ -194,7 +197,7 @@ describe('replicated time', () => {
     expect([told.table.timeMs, told.table.size, told.counts.expired]).toEqual([980, 1, 0]);
   });
 
-  it('does not expire at once, by a stamp however wrong, a session that was active one step before', () => {
+  it('does not expire a recently active session, however wrong the timestamps are', () => {
     const told = new Told();
     told.apply(open());
     told.apply(time(Number.MAX_SAFE_INTEGER));
@@ -204,7 +207,7 @@ describe('replicated time', () => {
     expect([told.table.timeMs, told.table.size]).toEqual([100, 1]);
   });
 
-  it('goes in the smallest step that a session was opened with, until there is none', () => {
+  it('uses the smallest step that any session was opened with, until the table is empty', () => {
     const told = new Told();
     told.apply(open());
     told.apply(open(0, { timeStepMaxMs: 5 }));
@@ -216,8 +219,8 @@ describe('replicated time', () => {
   });
 });
 
-describe('eviction', () => {
-  it('takes the session least recently active, whatever its age', () => {
+describe('session eviction', () => {
+  it('removes the least recently active session, not the oldest', () => {
     const told = new Told();
     for (let i = 0; i < 3; i += 1) told.apply(open());
     told.apply(send(1, 1));
@@ -227,7 +230,7 @@ describe('eviction', () => {
     expect(told.counts.evicted).toBe(1);
   });
 
-  it('goes by the bound in the entry, whatever an earlier one had', () => {
+  it('uses the limit in the latest open entry, not that of earlier ones', () => {
     const told = new Told();
     for (let i = 0; i < 3; i += 1) told.apply(open());
     told.apply(open(0, { sessionsMax: 1 }));
@@ -235,7 +238,7 @@ describe('eviction', () => {
   });
 });
 
-it('content read before later entries does not show them', () => {
+it('a copy from content() is not affected by later entries', () => {
   const told = new Told();
   told.apply(open());
   told.apply(send(1, 1));
@@ -246,7 +249,7 @@ it('content read before later entries does not show them', () => {
   expect(JSON.stringify(before)).toBe(copy);
 });
 
-describe('against a naive twin', () => {
+describe('the session table on random entries', () => {
   const records: fc.Arbitrary<{ record: SessionRecord; restartBytes: number | null }[]> = fc
     .array(
       fc.record({
@@ -292,7 +295,7 @@ describe('against a naive twin', () => {
     )
     .map((entries) => [...[open(), open()].map((record) => ({ record, restartBytes: null })), ...entries]);
 
-  it('says the same of every entry, also after restarts from snapshots, and executes the same', async () => {
+  it('has the same outcomes and executions as a naive reference, also across restores from snapshots', async () => {
     const seen = new Map<string, number>();
     await fc.assert(
       fc.asyncProperty(records, async (entries) => {
@@ -318,7 +321,7 @@ describe('against a naive twin', () => {
       }),
       { seed: 7, numRuns: 400 },
     );
-    // Every kind of answer came about, or the comparison would say little.
+    // Check that every kind of outcome occurred, or the comparison would prove little.
     expect([...seen.keys()].sort()).toEqual([
       'closed',
       'executed',
@@ -332,7 +335,7 @@ describe('against a naive twin', () => {
     ]);
   });
 
-  it('is bounded by its limits after every entry', () => {
+  it('stays within its limits after every entry', () => {
     fc.assert(
       fc.property(records, (entries) => {
         const told = new Told();

@@ -22,8 +22,8 @@ async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string[]> {
   return found;
 }
 
-describe('a stored snapshot on its way to the state machine', () => {
-  it('comes in chunks of the wanted size, the last one shorter', async () => {
+describe('reading a stored snapshot for the state machine', () => {
+  it('yields chunks of the requested size, with a shorter last one', async () => {
     const { snapshots, meta } = await storageWith('abcdefgh');
     const content = new SnapshotContent(snapshots, meta, 3);
     expect(await textOf(content.chunks())).toEqual(['abc', 'def', 'gh']);
@@ -31,7 +31,7 @@ describe('a stored snapshot on its way to the state machine', () => {
     expect(content.failure).toBeNull();
   });
 
-  it('is checked as a whole, also where its reader stopped early', async () => {
+  it('verifies the digest of the entire snapshot, even if the reader stopped early', async () => {
     const { snapshots, meta } = await storageWith('abcdefgh');
     const damaged: Pick<SnapshotStorage, 'read'> = {
       read: async (which, range) => {
@@ -52,7 +52,7 @@ describe('a stored snapshot on its way to the state machine', () => {
     expect(whole.failure).toBeNull();
   });
 
-  it('that ends early, or cannot be read, says which', async () => {
+  it('reports a truncated snapshot and a read error as different failures', async () => {
     const { snapshots, meta } = await storageWith('abcdefgh');
     const read = (_: SnapshotMeta, range: { offset: number; length: number }) => snapshots.read(meta, range);
     const short = new SnapshotContent({ read }, { ...meta, size: 9 }, 5);
@@ -64,8 +64,8 @@ describe('a stored snapshot on its way to the state machine', () => {
   });
 });
 
-describe('a snapshot of the state machine on its way to the storage', () => {
-  it('passes on what the iterator gives, of either kind', async () => {
+describe('streaming a snapshot from the state machine to the storage', () => {
+  it('passes on the chunks of a synchronous or an asynchronous iterator', async () => {
     expect(await textOf(new SnapshotSource([Buffer.from('a'), Buffer.from('b')]))).toEqual(['a', 'b']);
     async function* slowly() {
       yield Buffer.from('a');
@@ -75,7 +75,7 @@ describe('a snapshot of the state machine on its way to the storage', () => {
     expect(await textOf(new SnapshotSource(slowly()))).toEqual(['a', 'b']);
   });
 
-  it('tells a failure of the iterator from one of its reader', async () => {
+  it('records a failure when the iterator throws, but not when the reader stops early', async () => {
     const failing = new SnapshotSource(
       (function* () {
         yield Buffer.from('a');
@@ -99,11 +99,11 @@ describe('a snapshot of the state machine on its way to the storage', () => {
     expect([left.failure, ended]).toEqual([null, true]);
   });
 
-  it('ends when it is cut off, though the next chunk never comes', async () => {
+  it('ends when it is cancelled, even if the next chunk never arrives', async () => {
     const source = new SnapshotSource({
       [Symbol.asyncIterator]: () => ({ next: () => new Promise<IteratorResult<Uint8Array>>(() => {}) }),
     });
-    const reading = expect(textOf(source)).rejects.toThrow(/not wanted any more/);
+    const reading = expect(textOf(source)).rejects.toThrow(/the snapshot was cancelled/);
     await turn();
     source.cut();
     await reading;
@@ -111,7 +111,7 @@ describe('a snapshot of the state machine on its way to the storage', () => {
   });
 });
 
-describe('a snapshot that a leader sends', () => {
+describe('a snapshot received from the leader', () => {
   const transferId = { boot: 1, sequence: 4 };
 
   async function receiving() {
@@ -135,7 +135,7 @@ describe('a snapshot that a leader sends', () => {
     return { meta, snapshots, told, receiver, send };
   }
 
-  it('is written chunk by chunk, each told of, and shown once it is whole', async () => {
+  it('is written chunk by chunk with progress reports, and becomes visible only when complete', async () => {
     const { meta, snapshots, told, send } = await receiving();
     send(0, 'abc');
     await turn();
@@ -162,7 +162,7 @@ describe('a snapshot that a leader sends', () => {
     expect(await snapshots.latest()).toEqual(empty);
   });
 
-  it('is refused when it is not what was announced', async () => {
+  it('is refused if its content does not match the announced digest', async () => {
     const { snapshots, told, send } = await receiving();
     send(0, 'abcdefgX');
     await turn();
@@ -170,7 +170,7 @@ describe('a snapshot that a leader sends', () => {
     expect(await snapshots.latest()).toBeNull();
   });
 
-  it('is forgotten when it is abandoned, and another begins', async () => {
+  it('is discarded when its transfer is abandoned, and a new transfer can start', async () => {
     const { meta, snapshots, told, receiver, send } = await receiving();
     send(0, 'abc');
     await turn();
@@ -188,7 +188,7 @@ describe('a snapshot that a leader sends', () => {
     expect(await snapshots.latest()).toEqual(meta);
   });
 
-  it('leaves a failing disk to the storage', async () => {
+  it('reports a disk error as a storage failure, not as a failed transfer', async () => {
     const told: string[] = [];
     const { meta } = await receiving();
     const receiver = new SnapshotReceiver(

@@ -12,7 +12,10 @@ import { memoryStorage } from '../../../src/storage/index.ts';
 const entry = (index: number): Entry => ({ kind: 'command', index, term: 1, payload: new Uint8Array(10) });
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-/** A taker over a state that is the index of the last entry, and a core that holds everything applied. */
+/**
+ * Creates a `SnapshotTaker` whose state machine holds only the last applied index, with a fake core that has
+ * every applied entry.
+ */
 async function takerOf(
   given: {
     entries?: number;
@@ -51,7 +54,7 @@ async function takerOf(
   return { taker, at, told, state, apply, snapshots, boot: boot as unknown as SnapshotTakerBoot };
 }
 
-/** Chunks that come when the test lets them. */
+/** Returns snapshot chunks that stop halfway until the test calls `open`. */
 function gated() {
   const gates: (() => void)[] = [];
   async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -62,8 +65,8 @@ function gated() {
   return { chunks, open: () => gates.shift()?.() };
 }
 
-describe('taking snapshots', () => {
-  it('happens at the very entry that is due, not before it, and tells what is to be kept', async () => {
+describe('a snapshot of the local state machine', () => {
+  it('is taken exactly at the entry at which it is due, and reports which entries to keep', async () => {
     const { taker, told, apply, snapshots, boot } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 9);
@@ -81,7 +84,7 @@ describe('taking snapshots', () => {
     }
   });
 
-  it('keeps from the first entry where more is to be kept than there is', async () => {
+  it('keeps the entire log if keepEntries covers all of it', async () => {
     const { taker, told, apply, boot } = await takerOf({ entries: 10, keepEntries: 10 });
     taker.begin(boot);
     apply(1, 10);
@@ -89,7 +92,7 @@ describe('taking snapshots', () => {
     expect(told).toEqual(['taken 10, keep from 1']);
   });
 
-  it('happens when the bytes are reached, and counts them anew from there', async () => {
+  it('is taken when the byte limit is reached, and the byte count then restarts', async () => {
     const bytes = 5 * entryBytes(entry(1));
     const { taker, told, apply, boot } = await takerOf({ entries: 1_000, bytes, keepEntries: 0 });
     taker.begin(boot);
@@ -100,7 +103,7 @@ describe('taking snapshots', () => {
     expect(told).toEqual(['taken 5, keep from 6', 'taken 10, keep from 11']);
   });
 
-  it('remembers one that comes due while another is being written, and no more than one', async () => {
+  it('is taken once afterwards if any become due while another is being written', async () => {
     const gate = gated();
     const { taker, told, apply, boot } = await takerOf({
       entries: 10,
@@ -122,7 +125,7 @@ describe('taking snapshots', () => {
     expect(told).toHaveLength(2);
   });
 
-  it('waits for the end of a command that is under way', async () => {
+  it('waits for the command in progress to finish', async () => {
     const gate = gated();
     const { taker, at, told, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);
@@ -140,7 +143,7 @@ describe('taking snapshots', () => {
     expect(told).toEqual(['taken 10, keep from 1', 'taken 26, keep from 1']);
   });
 
-  it('is made up for with the next boot when the storage went while it was written', async () => {
+  it('is taken again after the storage reopens if it closed during the write', async () => {
     const gate = gated();
     const { taker, told, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);
@@ -157,7 +160,7 @@ describe('taking snapshots', () => {
     expect(told).toEqual(['taken 12, keep from 1']);
   });
 
-  it('waits until the log reaches what is applied, after a storage that came back with less', async () => {
+  it('waits until the log reaches the applied index after the storage reopened with fewer entries', async () => {
     const { taker, told, apply, state, boot } = await takerOf({ entries: 10 });
     taker.begin(boot);
     state.settledIndex = 9;
@@ -171,7 +174,7 @@ describe('taking snapshots', () => {
     expect(told).toEqual(['taken 10, keep from 1']);
   });
 
-  it('is told of a failing iterator, at its start or later, and goes on', async () => {
+  it('is reported as failed if its iterator throws at the start or midway, and later snapshots succeed', async () => {
     const faults = ['at once', 'later'];
     const chunks = () => {
       const fault = faults.shift();
@@ -197,7 +200,7 @@ describe('taking snapshots', () => {
     ]);
   });
 
-  it('is tried again after a failure of the state machine at distances that double, up to the next due', async () => {
+  it('is retried after a state machine failure at doubling intervals, or when the next one is due', async () => {
     const { taker, told, apply, boot } = await takerOf({
       entries: 20,
       chunks: () => {
@@ -215,7 +218,7 @@ describe('taking snapshots', () => {
     expect(told).toEqual([20, 21, 23, 27, 35, 40, 60].map((index) => `failed ${index}: no`));
   });
 
-  it('is tried again at the next entry once one succeeded, or a received one took its place', async () => {
+  it('restarts its retry backoff after a snapshot succeeds or one is received from the leader', async () => {
     const faults = [true, true, false, true, true, true, false];
     const { taker, told, apply, state, boot } = await takerOf({
       entries: 100,
@@ -241,7 +244,7 @@ describe('taking snapshots', () => {
     ]);
   });
 
-  it('on demand is not tried again when it fails, and takes no due one with it', async () => {
+  it('is not retried if it was requested on demand, and its failure does not cancel the retry of a due one', async () => {
     const { taker, told, apply, boot } = await takerOf({
       entries: 10,
       chunks: () => {
@@ -257,7 +260,7 @@ describe('taking snapshots', () => {
     expect(told).toEqual([5, 10, 10, 12].map((index) => `failed ${index}: no`));
   });
 
-  it('leaves the storage alone when another snapshot took its place, and serves who asked with the next', async () => {
+  it('is taken again for its callers if it was superseded, and fails if that happens twice, without failing the storage', async () => {
     const { taker, told, apply, snapshots, boot } = await takerOf({ entries: 1_000 });
     let mismatches = 1;
     const write: typeof snapshots.write = (at, chunks) => {
@@ -276,7 +279,7 @@ describe('taking snapshots', () => {
     expect((await taker.take())?.index).toBe(6);
   });
 
-  it('is done without when another one of a later entry took its place', async () => {
+  it('is skipped if a snapshot of a later entry superseded it, and callers get that one', async () => {
     const { taker, told, apply, state, snapshots, boot } = await takerOf({ entries: 10 });
     const later = { index: 12, term: 1, configuration: emptyConfiguration, size: 1, digest: 'd' };
     const write: typeof snapshots.write = () => {
@@ -291,16 +294,16 @@ describe('taking snapshots', () => {
     expect(told).toEqual([]);
   });
 
-  it('takes chunks that are no bytes for a failure of the state machine', async () => {
+  it('fails as a state machine error if a chunk is not a Uint8Array', async () => {
     const chunks = () => ['text'] as unknown as Uint8Array[];
     const { taker, told, apply, boot } = await takerOf({ entries: 10, chunks });
     taker.begin(boot);
     apply(1, 10);
     await turn();
-    expect(told).toEqual(["failed 10: a snapshot's chunks are Uint8Arrays; found text"]);
+    expect(told).toEqual(['failed 10: snapshot chunks must be Uint8Arrays; found text']);
   });
 
-  it('survives a policy that throws', async () => {
+  it('is reported as failed, without throwing, if the policy throws', async () => {
     const { at, told } = await takerOf();
     const due = (): boolean => {
       throw new Error('no opinion');
@@ -315,7 +318,7 @@ describe('taking snapshots', () => {
     expect(told).toEqual(['failed 1: no opinion']);
   });
 
-  it('tells who asked for one when the node stops, and when a received one takes its place', async () => {
+  it('resolves its callers if a received snapshot replaces it, and rejects them if the node stops', async () => {
     const gate = gated();
     const { taker, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);
@@ -338,8 +341,8 @@ describe('taking snapshots', () => {
   });
 });
 
-describe('a snapshot that is damaged', () => {
-  it('is replaced by one of the same entry, once, and then by none before it is due', async () => {
+describe('a damaged snapshot', () => {
+  it('is replaced exactly once by a new snapshot of the same entry', async () => {
     const { taker, told, apply, state, boot, snapshots } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 10);
@@ -356,7 +359,7 @@ describe('a snapshot that is damaged', () => {
     expect(told).toEqual(['taken 10, keep from 8', 'taken 10, keep from 8']);
   });
 
-  it('serves nobody who waits for one', async () => {
+  it('is not returned to a caller that requests a snapshot', async () => {
     const { taker, told, apply, state, boot, snapshots } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 10);
@@ -368,8 +371,8 @@ describe('a snapshot that is damaged', () => {
   });
 });
 
-describe('the default policy', () => {
-  it('is due at multiples of its entries, and at its bytes, and keeps some', () => {
+describe('the default snapshot policy', () => {
+  it('is due every 10,000 entries or after 64 MiB, and keeps 1,000 entries', () => {
     const policy = snapshotPolicy();
     const at = (index: number, bytesSince = 0) => policy.due({ index, entriesSince: 1, bytesSince });
     expect([at(9_999), at(10_000), at(10_001), at(20_000)]).toEqual([false, true, false, true]);
@@ -378,10 +381,10 @@ describe('the default policy', () => {
   });
 
   it.each([
-    [{ entries: 0 }, /- entries: expected a whole number, at least 1, found 0/],
-    [{ bytes: 0 }, /- bytes: expected a whole number, at least 1/],
+    [{ entries: 0 }, /- entries: expected an integer, at least 1, found 0/],
+    [{ bytes: 0 }, /- bytes: expected an integer, at least 1/],
     [{ bytes: 1.5 }, /- bytes: /],
-    [{ keepEntries: -1 }, /- keepEntries: expected a whole number, at least 0/],
+    [{ keepEntries: -1 }, /- keepEntries: expected an integer, at least 0/],
   ])('refuses %o', (options, expected) => {
     expect(() => snapshotPolicy(options)).toThrow(expected);
     expect(() => snapshotPolicy({ entries: 1, bytes: 1, keepEntries: 0 })).not.toThrow();

@@ -23,8 +23,8 @@ async function proposeOnes(node: { propose(amount: number): Promise<number> }, c
   for (let i = 0; i < count; i += 1) await node.propose(1);
 }
 
-describe('snapshots of the own state machine', () => {
-  it('are taken at every multiple of the policy, and the log is compacted behind what is kept', async () => {
+describe('snapshots of the local state machine', () => {
+  it('are taken at every multiple of `entries`, and the log is compacted except for `keepEntries`', async () => {
     const taken: SnapshotMeta[] = [];
     const node = await nodes.open({ ...alone, ...every(10) });
     node.on('snapshot-taken', (meta) => taken.push(meta));
@@ -42,9 +42,9 @@ describe('snapshots of the own state machine', () => {
     expect(await node.propose(1)).toBe(29);
   });
 
-  it('compact the log though the policy does not say what to keep, and though the chunks come by a promise', async () => {
+  it('compact the log even if the policy omits keepEntries and snapshot() returns a promise', async () => {
     class Later extends Total {
-      // biome-ignore lint/suspicious/noExplicitAny: what a program without types may return.
+      // biome-ignore lint/suspicious/noExplicitAny: untyped code may return a promise here.
       override snapshot(): any {
         return Promise.resolve(super.snapshot());
       }
@@ -53,13 +53,13 @@ describe('snapshots of the own state machine', () => {
     const node = await nodes.open({ ...alone, snapshots, stateMachine: new Later() });
     await node.waitForLeader();
     await Promise.all(Array.from({ length: 1200 }, () => node.propose(1)));
-    // The one that is due at 1,200 is of a later entry where another was still being written.
+    // The snapshot due at entry 1,200 has a later index if another was still being written.
     const taken = () => node.status().snapshot?.index ?? 0;
     await eventually(() => truth(taken() >= 1200 && node.status().floorIndex === taken() - 1000));
     expect(await node.snapshot()).toMatchObject({ index: 1202 });
   });
 
-  it('spare a restarted replica the commands before them', async () => {
+  it('let a restarted replica skip the commands that they cover', async () => {
     const storage = memoryStorage();
     const before = await nodes.open({ ...alone, ...every(10), storage });
     await before.waitForLeader();
@@ -74,9 +74,9 @@ describe('snapshots of the own state machine', () => {
     expect(stateMachine).toMatchObject({ restored: 1, applied: 2 });
   });
 
-  it('that were stored before a crash, and whose floor was not, compact the log after it', async () => {
+  it('compact the log after a restart if a crash came between the snapshot and the compaction', async () => {
     const storage = memoryStorage();
-    // As after the crash: the snapshot is there, and the log begins long before it.
+    // Create the state after such a crash: the snapshot exists, but the log starts long before it.
     const before = await nodes.open({ ...alone, ...every(10, 100), storage });
     await before.waitForLeader();
     await proposeOnes(before, 22);
@@ -88,7 +88,7 @@ describe('snapshots of the own state machine', () => {
     expect(after.status().snapshot?.index).toBe(20);
   });
 
-  it('do not pile up on the disk while more entries are kept than lie between two of them', async () => {
+  it('do not accumulate on disk when keepEntries exceeds the distance between them', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'kontiki-snapshots-'));
     try {
       const node = await nodes.open({
@@ -113,7 +113,7 @@ describe('snapshots of the own state machine', () => {
     }
   });
 
-  it('are taken on demand, once for one state, and not at all where there is nothing to take', async () => {
+  it('are taken on demand, only once per state, and not at all without applied entries or a snapshot() method', async () => {
     const node = await nodes.open({ ...alone });
     await node.waitForLeader();
     await node.propose(5);
@@ -140,7 +140,7 @@ describe('snapshots of the own state machine', () => {
     expect(without.status()).toMatchObject({ snapshot: null, floorIndex: 0 });
   });
 
-  it('whose iterator throws are told of, and tried again some entries later', async () => {
+  it('emit snapshot-failed if the iterator throws, and are retried a few entries later', async () => {
     const stateMachine = new Total();
     let failing = true;
     const whole = stateMachine.snapshot.bind(stateMachine);
@@ -165,10 +165,10 @@ describe('snapshots of the own state machine', () => {
 
   it.each([
     ['the state itself', () => ({ total: 1 }), 'found object'],
-    ['text', () => '{"total":1}', 'chunks are Uint8Arrays; found {'],
-    ['nothing, for want of a return', () => undefined, 'found undefined'],
-    ['nothing', () => null, 'found object'],
-  ])('that are %s are refused, with what is wanted instead', async (_what, snapshot, found) => {
+    ['text', () => '{"total":1}', 'chunks must be Uint8Arrays; found {'],
+    ['undefined', () => undefined, 'found undefined'],
+    ['null', () => null, 'found object'],
+  ])('fail with a descriptive error if snapshot() returns %s', async (_what, snapshot, found) => {
     const stateMachine = Object.assign(new Total(), { snapshot: snapshot as never });
     const node = await nodes.open({ ...alone, stateMachine });
     await node.waitForLeader();
@@ -176,7 +176,7 @@ describe('snapshots of the own state machine', () => {
     await expect(node.snapshot()).rejects.toThrow(found);
   });
 
-  it('that are of an async function are of the entry that they name: commands wait until it has looked', async () => {
+  it('from an async snapshot() match their index, because commands wait until it has resolved', async () => {
     const total = new Total();
     const take = total.snapshot.bind(total);
     const late = {
@@ -198,7 +198,7 @@ describe('snapshots of the own state machine', () => {
     expect(await again.read('total')).toBe(25);
   });
 
-  it('that the disk does not take reopen the storage, and are taken then', async () => {
+  it('that fail to be written cause the storage to reopen, and are then taken again', async () => {
     const faults = { failures: 1 };
     const node = await nodes.open({
       ...alone,
@@ -214,7 +214,7 @@ describe('snapshots of the own state machine', () => {
     expect(node.status()).toMatchObject({ boot: 2, state: 'running' });
   });
 
-  it('are refused to a state machine that cannot restore them', async () => {
+  it('make open() fail if the state machine cannot restore them', async () => {
     const storage = memoryStorage();
     const before = await nodes.open({ ...alone, storage });
     await before.waitForLeader();
@@ -234,8 +234,8 @@ describe('snapshots of the own state machine', () => {
   });
 });
 
-describe('snapshots of a leader', () => {
-  it('bring a replica up that was away while the log was compacted', async () => {
+describe('snapshots sent by the leader', () => {
+  it('bring a replica up to date that was down while the log was compacted', async () => {
     const machines = new Map(['n1', 'n2', 'n3'].map((id) => [id, new Total()]));
     const storages = new Map(['n1', 'n2', 'n3'].map((id) => [id, memoryStorage()]));
     const options = (id: string) => ({
@@ -287,8 +287,8 @@ describe('snapshots of a leader', () => {
   });
 });
 
-describe('opening', () => {
-  it('refuses a log that begins after a snapshot which is not there', async () => {
+describe('opening a node', () => {
+  it('refuses a compacted log whose snapshot is missing', async () => {
     const storage = memoryStorage();
     const node = await nodes.open({ ...alone, ...every(10), storage });
     await node.waitForLeader();
@@ -319,9 +319,10 @@ describe('opening', () => {
   });
 });
 
-describe('who waits for an entry that a snapshot covers', () => {
-  it('does not learn its result', async () => {
-    // The leader is cut off with a proposal in its log, which the others never get; they compact past it.
+describe('a pending proposal whose index is covered by a received snapshot', () => {
+  it('is rejected with OutcomeUnknown', async () => {
+    // The leader is partitioned with a proposal in its log that the others never receive, and they compact
+    // past its index.
     const ids = ['n1', 'n2', 'n3'];
     const { leader, followers } = await nodes.found(ids, () => every(10));
     for (const { id } of followers) {

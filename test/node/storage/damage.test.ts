@@ -13,7 +13,7 @@ afterEach(() => nodes.close());
 const ids = ['n1', 'n2', 'n3'];
 const members = ids.map((id) => ({ id, address: id }));
 
-/** A node that tells what becomes of its damage, in order, from its opening on. */
+/** A node with the damage events that it has emitted since it was opened, in order. */
 interface Told {
   readonly node: Node;
   readonly machine: Total;
@@ -30,7 +30,10 @@ async function open(id: string, storage: DamagedStorage, listed = members): Prom
   return told;
 }
 
-/** The storages of three replicas, all of which hold the same log: one configuration, and `commands` times 1. */
+/**
+ * Creates the storages of three replicas with the same log, which includes `commands` commands that each add
+ * 1.
+ */
 async function storagesOf(commands: number): Promise<Map<string, DamagedStorage>> {
   const storages = new Map(ids.map((id) => [id, new DamagedStorage()]));
   const { leader, nodes: all } = await nodes.found(ids, (id) => ({
@@ -59,7 +62,7 @@ const heals = (told: Told): Promise<true> =>
   eventually(() => truth(told.repaired.length > 0 && told.node.status().damage === null));
 
 describe('a damaged log', () => {
-  it('of each of three, none of which can lead, heals from the others, and then they elect', async () => {
+  it('on all three replicas is repaired from the peers without a leader, after which they elect one', async () => {
     const storages = await storagesOf(20);
     storageOf(storages, 'n1').lose({ from: 3, to: 8 });
     storageOf(storages, 'n2').lose({ from: 9, to: 9 }, { from: 12, to: 15 });
@@ -80,7 +83,7 @@ describe('a damaged log', () => {
     await eventually(() => truth(all.every(({ machine }) => machine.total === 21)));
   });
 
-  it('of which the beginning is lost, its configuration too, heals from those that it was told to found with', async () => {
+  it('that lost its beginning, including the configuration, is repaired from the members of the bootstrap list', async () => {
     const storages = await storagesOf(5);
     storageOf(storages, 'n1').lose({ from: 1, to: 4 });
     const all = await Promise.all(ids.map((id) => open(id, storageOf(storages, id))));
@@ -91,7 +94,7 @@ describe('a damaged log', () => {
     await eventually(() => truth(first.machine.total === 5));
   });
 
-  it('shows how its repair goes, while nobody answers, and its node closes as any other', async () => {
+  it('shows the repair status while no peer responds, and its node still closes normally', async () => {
     const storages = await storagesOf(5);
     storageOf(storages, 'n1').lose({ from: 3, to: 4 });
     const alone = await open('n1', storageOf(storages, 'n1'));
@@ -116,7 +119,7 @@ describe('a damaged log', () => {
     await alone.node.close();
     expect(alone.repaired).toEqual([]);
     expect(alone.node.status().damage).toBeNull();
-    // Nothing was given up meanwhile: it heals when it is opened again and the others are back.
+    // The repair resumes when the node is reopened and the others are back.
     const all = await Promise.all(ids.map((id) => open(id, storageOf(storages, id))));
     const again = all[0] as Told;
     await heals(again);
@@ -125,9 +128,9 @@ describe('a damaged log', () => {
     ]);
   });
 
-  it('of which the others have a snapshot alone is made whole by their leader', async () => {
+  it('is repaired by the leader if the peers have compacted the missing entries', async () => {
     const storages = await storagesOf(10);
-    // What is lost has been compacted everywhere else by the time it is asked for.
+    // All other replicas compact the lost entries before they are requested.
     const compacting = { snapshots: snapshotPolicy({ entries: 4, keepEntries: 0 }) };
     const others = await Promise.all(
       ['n2', 'n3'].map((id) =>
@@ -145,7 +148,7 @@ describe('a damaged log', () => {
     expect(told.node.status().damage).toBeNull();
   });
 
-  it('of a follower heals while the others serve, and does not stand in their way', async () => {
+  it('on a follower is repaired while the other replicas keep serving requests', async () => {
     const storages = await storagesOf(10);
     storageOf(storages, 'n3').lose({ from: 4, to: 9 });
     const [n1, n2] = await Promise.all(['n1', 'n2'].map((id) => open(id, storageOf(storages, id))));
@@ -160,7 +163,7 @@ describe('a damaged log', () => {
     await eventually(() => truth(n3.machine.total === 12));
   });
 
-  it('of which the end is lost, and not how long it was, is made whole by a leader', async () => {
+  it('that lost a tail of unknown length is repaired by the leader', async () => {
     const storages = await storagesOf(10);
     storageOf(storages, 'n2').loseEnd(6);
     const n2 = await open('n2', storageOf(storages, 'n2'));
@@ -184,7 +187,7 @@ describe('a damaged log', () => {
     await eventually(() => truth(n2.machine.total === 10));
   });
 
-  it('of a sole voter is refused, and again, until its directory is restored', async () => {
+  it('on a sole voter is refused at every attempt to open it', async () => {
     const storage = new DamagedStorage();
     const { leader } = await nodes.found(['n1'], () => ({ storage }));
     await leader.propose(1);

@@ -15,13 +15,13 @@ const spaceOf = (freeBytes: number): StorageSpace => ({
 
 const outcome = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);
 
-/** A storage in memory that says what a test says of its space, and fails when it is told to. */
+/** An in-memory storage that reports the free space set by the test, and fails writes on demand. */
 class BoundedStorage implements Storage {
   freeBytes = 10_000;
-  /** What it says last, while it is being closed. */
+  /** The free space to report while the storage is being closed, or null for no report. */
   freeBytesAtClose: number | null = null;
   fails = false;
-  /** Commands that writes brought. */
+  /** The number of command entries written. */
   commands = 0;
   readonly #storage = memoryStorage();
   #tell: (space: StorageSpace) => void = () => {};
@@ -75,8 +75,8 @@ async function three(): Promise<{
   return { disks, leader, followers };
 }
 
-describe('a node that is closed', () => {
-  it('tells nothing any more of its disk', async () => {
+describe('a node that is closing', () => {
+  it('emits no more disk space events', async () => {
     const disk = new BoundedStorage();
     const { leader: node } = await nodes.found(['a'], () => ({ storage: disk }));
     const told: string[] = [];
@@ -88,8 +88,8 @@ describe('a node that is closed', () => {
   });
 });
 
-describe('the only voter on a disk that is nearly full', () => {
-  it('refuses proposals and says why, answers reads, keeps what it has, and goes on with space', async () => {
+describe('a sole voter on a nearly full disk', () => {
+  it('refuses proposals with a reason, still answers reads, and resumes once there is space', async () => {
     const disk = new BoundedStorage();
     const { leader: node } = await nodes.found(['a'], () => ({ storage: disk }));
     await node.propose(1);
@@ -118,14 +118,14 @@ describe('the only voter on a disk that is nearly full', () => {
     expect(node.metrics()).toMatchObject({ storage_nearly_full: 0 });
   });
 
-  it('has told so also when it is opened there, and leads', async () => {
+  it('becomes leader but refuses proposals if the disk was nearly full at startup', async () => {
     const disk = new BoundedStorage();
     disk.freeBytes = 10;
     const { leader: node } = await nodes.found(['a'], () => ({ storage: disk }));
     expect(await outcome(node.propose(1))).toMatchObject({ reason: 'disk-nearly-full' });
   });
 
-  it('tells whoever listens once it is open, and once', async () => {
+  it('emits disk-nearly-full once after open() if the disk was nearly full at startup', async () => {
     const disk = new BoundedStorage();
     disk.freeBytes = 10;
     const node = await nodes.open({ id: 'a', storage: disk });
@@ -138,7 +138,7 @@ describe('the only voter on a disk that is nearly full', () => {
     expect(told).toEqual([10, 2_000]);
   });
 
-  it('that fails all the same is opened anew, and tells of its space once', async () => {
+  it('reopens its storage after a failed write, and emits disk-nearly-full only once', async () => {
     const disk = new BoundedStorage();
     const { leader: node } = await nodes.found(['a'], () => ({ storage: disk }));
     await node.propose(1);
@@ -159,8 +159,8 @@ describe('the only voter on a disk that is nearly full', () => {
   });
 });
 
-describe('a leader on a disk that is nearly full', () => {
-  it('hands over, takes nothing, and follows with all that it had until it has space', async () => {
+describe('a leader on a nearly full disk', () => {
+  it('transfers leadership, accepts no entries as a follower, and catches up once there is space', async () => {
     const { disks, leader, followers } = await three();
     expect(await leader.propose(1)).toBe(1);
     const disk = diskOf(disks, leader.id);
@@ -176,24 +176,24 @@ describe('a leader on a disk that is nearly full', () => {
   });
 });
 
-describe('what may go for the entries that a new leader needs', () => {
+describe('the spare bytes for entries that a new leader needs', () => {
   it.each([
     [999, 249],
     [400, 100],
     [0, 0],
     [1_499, 250],
-  ])('with %i bytes free of a reserve of 1000 is %i', (freeBytes, spare) => {
+  ])('with %i bytes free and a reserve of 1000 are %i', (freeBytes, spare) => {
     expect(spareOf(spaceOf(freeBytes))).toBe(spare);
   });
 });
 
-describe('a follower on a disk that is nearly full', () => {
-  it('sends reads of what it does not take elsewhere, at once', async () => {
+describe('a follower on a nearly full disk', () => {
+  it('fails a read that needs entries which it does not accept, and answers it once there is space', async () => {
     const { disks, leader, followers } = await three();
     const [follower] = followers;
     if (follower === undefined) throw new Error('no follower');
     diskOf(disks, follower.id).has(0);
-    // More than it takes before its leader knows.
+    // Propose more entries than the follower accepts before its leader learns of the full disk.
     for (let count = 0; count < 30; count += 1) await leader.propose(1);
     const read = await outcome(follower.read(''));
     expect(read).toBeInstanceOf(ReadFailed);
@@ -203,8 +203,8 @@ describe('a follower on a disk that is nearly full', () => {
   });
 });
 
-describe('a snapshot when the disk runs full', () => {
-  it('is taken where it lets go of more than it needs', async () => {
+describe('a snapshot on a nearly full disk', () => {
+  it('is taken only if it fits and frees more space than it uses', async () => {
     const disk = new BoundedStorage();
     const { leader: node } = await nodes.found(['a'], () => ({
       storage: disk,

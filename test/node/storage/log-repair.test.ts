@@ -15,7 +15,10 @@ const other = { id: 'n2', incarnation: '00000000000000bb', boot: 5 };
 const entries: Entry[] = Array.from({ length: 9 }, (_, i) => ({ kind: 'noop', index: i + 1, term: 1 }));
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** A boot whose log of 9 entries has lost 4 to 6, and a core that believes whatever it is told. */
+/**
+ * Sets up `LogRepair` on a log of 9 entries that has lost entries 4 to 6, with a fake core that records its
+ * calls.
+ */
 async function damaged() {
   const storage = new DamagedStorage();
   const before = await storage.open({ id: 'n1' });
@@ -51,7 +54,7 @@ async function damaged() {
     state,
     repaired: (_now: number, { lastIndex }: { lastIndex: number }) => {
       state.repairing = false;
-      told.push(`whole up to ${lastIndex}`);
+      told.push(`intact up to ${lastIndex}`);
     },
     repairAbandoned: () => {
       state.repairing = false;
@@ -88,8 +91,8 @@ beforeEach(async () => {
   d = await damaged();
 });
 
-describe('a boot with a damaged log', () => {
-  it('tells it, asks, hands the whole log to the core, and tells that once nothing is missing durably', async () => {
+describe('LogRepair with a damaged log', () => {
+  it('reports the damage, fetches the entries, gives the core the intact log, and reports the repair once it is durable', async () => {
     d.repair.look();
     expect(d.told.splice(0)).toEqual(['found: lost 4..6']);
     expect(d.sent.splice(0)).toEqual([
@@ -105,7 +108,7 @@ describe('a boot with a damaged log', () => {
     expect(await d.hear({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) })).toBe(
       true,
     );
-    expect(d.told.splice(0)).toEqual(['gained 3', 'whole up to 9']);
+    expect(d.told.splice(0)).toEqual(['gained 3', 'intact up to 9']);
     d.repair.look();
     expect([d.told, d.repair.damage?.missing]).toEqual([[], { term: 1, index: 9 }]);
     d.state.hardState = { term: 1, votedFor: null };
@@ -118,14 +121,14 @@ describe('a boot with a damaged log', () => {
     expect(d.repair.damage).toBeNull();
   });
 
-  it('asks its members, whom else it knows of, and the leader, but never itself', async () => {
+  it('asks the leader, the members and other known nodes, but never itself', async () => {
     d.state.leader = { id: 'n9', incarnation: 'i' };
     d.repair.look();
     for (let asked = 1; asked < 3; asked += 1) d.clock.advance(defaultRaftOptions.electionTimeoutMinMs);
     expect(d.sent.map(({ to }) => to.id)).toEqual(['n9', 'n2', 'n7']);
   });
 
-  it('leaves to the leader what nobody has, and says by whom it became whole', async () => {
+  it('leaves entries that no peer has to the leader, and reports the leader as the source of the repair', async () => {
     d.state.leader = { id: 'n2', incarnation: other.incarnation };
     d.repair.look();
     const requestId = { boot: 2, sequence: 1 };
@@ -143,7 +146,7 @@ describe('a boot with a damaged log', () => {
   });
 });
 
-describe('an envelope', () => {
+describe('an envelope delivered to LogRepair', () => {
   const request: Message = {
     kind: 'RepairRequest',
     requestId: { boot: 1, sequence: 1 },
@@ -153,7 +156,7 @@ describe('an envelope', () => {
     bytesMax: 1_000,
   };
 
-  it('with a request is answered, even by who is damaged, and whichever incarnation it hoped to reach', async () => {
+  it('with a repair request is answered even from a damaged log, whether or not it names the incarnation', async () => {
     for (const to of [self, { id: 'n1', incarnation: null }]) {
       expect(await d.hear(request, { to: { id: to.id, incarnation: to.incarnation } })).toBe(true);
     }
@@ -173,13 +176,13 @@ describe('an envelope', () => {
   });
 
   it.each<[string, Partial<Envelope>]>([
-    ['of another cluster', { clusterId: '00000000000000dd' }],
-    ['of no cluster', { clusterId: null }],
-    ['of another group', { group: 'other' }],
+    ['from another cluster', { clusterId: '00000000000000dd' }],
+    ['without a cluster id', { clusterId: null }],
+    ['for another group', { group: 'other' }],
     ['for another replica', { to: { id: 'n3', incarnation: self.incarnation } }],
-    ['for the disk it had before', { to: { id: 'n1', incarnation: '00000000000000ee' } }],
-    ['from its own name', { from: { ...self, boot: 1 } }],
-  ])('%s is neither answered nor believed', async (_what, rest) => {
+    ['for an earlier incarnation', { to: { id: 'n1', incarnation: '00000000000000ee' } }],
+    ['from a sender with the local id', { from: { ...self, boot: 1 } }],
+  ])('%s is ignored', async (_what, rest) => {
     d.repair.look();
     d.sent.length = 0;
     expect(await d.hear(request, rest)).toBe(true);
@@ -188,7 +191,7 @@ describe('an envelope', () => {
     expect([d.sent, d.told]).toEqual([[], ['found: lost 4..6']]);
   });
 
-  it('of any other kind is left to the others, and of a boot that has ended none is heard', async () => {
+  it('is passed on if it is not a repair message, and ignored after stop()', async () => {
     expect(await d.hear({ kind: 'TimeoutNow', term: 1 })).toBe(false);
     d.repair.look();
     d.repair.stop();

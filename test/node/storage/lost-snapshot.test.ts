@@ -44,7 +44,10 @@ async function open(id: string, options: Partial<Options> = { bootstrap: { membe
   return told;
 }
 
-/** Directories of stopped replicas that hold the same log, of `commands` times 1; some have compacted it. */
+/**
+ * Prepares directories of stopped replicas with the same log of `commands` commands that each add 1. `policy`
+ * decides which replicas compact it.
+ */
 async function written(commands: number, policy: (id: string) => Partial<Options>): Promise<void> {
   const { leader, nodes: all } = await nodes.found(ids, (id) => ({ storage: storageOf(id), ...policy(id) }));
   for (let i = 0; i < commands; i += 1) await leader.propose(1);
@@ -83,7 +86,7 @@ const heals = (told: Told): Promise<true> =>
   eventually(() => truth(told.repaired.length > 0 && told.node.status().damage === null));
 
 describe('a replica whose snapshot is damaged', () => {
-  it("is made whole by a leader's snapshot where the others have compacted as well", async () => {
+  it("is repaired by the leader's snapshot if the others have also compacted their logs", async () => {
     await written(20, () => compacting);
     rot('n1');
     const others = await Promise.all(
@@ -101,13 +104,13 @@ describe('a replica whose snapshot is damaged', () => {
     expect(await leader.node.propose(1)).toBe(21);
     await eventually(() => truth(told.machine.total === 21));
     await nodes.close();
-    // It is whole for good.
+    // The repair survives a restart.
     const again = await open('n1', { bootstrap: { members }, ...compacting });
     expect(again.node.status().damage).toBeNull();
     expect(again.machine.total).toBeGreaterThan(0);
   });
 
-  it('gets its log back from peers that keep all of theirs, and applies it from the first entry on', async () => {
+  it('recovers its log from peers that have not compacted, and applies it from the first entry', async () => {
     await written(20, (id) => (id === 'n1' ? compacting : keepingAll));
     rot('n1');
     await Promise.all(['n2', 'n3'].map((id) => open(id, { bootstrap: { members }, ...keepingAll })));
@@ -119,10 +122,10 @@ describe('a replica whose snapshot is damaged', () => {
     expect(told.node.status()).toMatchObject({ floorIndex: 0 });
   });
 
-  it('knows whom to ask by its floor alone, and neither campaigns nor applies meanwhile', async () => {
+  it('finds its peers from the configuration at its compaction point, and neither campaigns nor applies until repaired', async () => {
     await written(20, () => compacting);
     rot('n1');
-    // It was not told of the others, and there is nobody who sends it anything.
+    // The replica has no bootstrap or join list, and no peer is running.
     const told = await open('n1', {});
     await eventually(() => truth(told.node.status().damage?.failures.length === 2));
     const { damage, ...status } = told.node.status();
@@ -136,7 +139,7 @@ describe('a replica whose snapshot is damaged', () => {
     await eventually(() => truth(told.machine.total === 20));
   });
 
-  it('and another one of three vote for the third, which has its snapshot, and come back by it', async () => {
+  it('and a second such replica elect the intact third one, and are repaired by it', async () => {
     await written(20, () => compacting);
     rot('n1');
     rot('n2');
@@ -150,7 +153,7 @@ describe('a replica whose snapshot is damaged', () => {
     await eventually(() => truth(all.every(({ machine }) => machine.total === 21)));
   });
 
-  it('is refused while it is the only voter, whatever it is told of others, and left as it is', async () => {
+  it('is refused and left unchanged if it is the only voter, even if its options list other members', async () => {
     const one = { bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
     const { node } = await open('n1', { ...one, ...compacting });
     await node.waitForLeader();
@@ -158,7 +161,7 @@ describe('a replica whose snapshot is damaged', () => {
     await eventually(() => truth(node.status().floorIndex > 8));
     await nodes.close();
     rot('n1');
-    // But for the boot, and the hard state that says what it said.
+    // Compare all files except those with the boot number and the hard state, which opening rewrites.
     const bytes = (): string[] =>
       (readdirSync(join(home, 'n1'), { recursive: true }) as string[])
         .filter((path) => /blocks$|floor-|snapshot$/.test(path))
@@ -175,8 +178,8 @@ describe('a replica whose snapshot is damaged', () => {
   });
 });
 
-describe('a replica whose snapshot makes up for what is lost', () => {
-  it('tells of that, and of nothing else', async () => {
+describe('a replica whose snapshot covers the lost entries', () => {
+  it('emits damage-covered and needs no repair', async () => {
     const storage = memoryStorage();
     const node = await nodes.open({
       id: 'n1',
@@ -200,8 +203,8 @@ describe('a replica whose snapshot makes up for what is lost', () => {
   });
 });
 
-describe('a snapshot that rots when it was just installed', () => {
-  it('is passed over by opening the storage anew, and the replica stops, since a part of it was restored', async () => {
+describe('a snapshot that is corrupted just after it was installed', () => {
+  it('causes the storage to reopen, and stops the replica because the state machine was partly restored', async () => {
     await written(22, () => compacting);
     const others = await Promise.all(
       ['n1', 'n2'].map((id) => open(id, { bootstrap: { members }, ...compacting })),
@@ -209,7 +212,7 @@ describe('a snapshot that rots when it was just installed', () => {
     const leader = await eventually(() => others.find(({ node }) => node.status().role === 'leader'));
     for (let i = 0; i < 20; i += 1) await leader.node.propose(1);
     await eventually(() => truth(others.every(({ node }) => node.status().floorIndex > 30)));
-    // Between the moment in which it is found whole and that in which it is restored.
+    // The snapshot is corrupted after it is verified and before it is restored.
     const faults = { isRotten: false };
     const machine = new Total();
     const n3 = await nodes.open({
@@ -230,7 +233,10 @@ describe('a snapshot that rots when it was just installed', () => {
   });
 });
 
-/** Its snapshot rots as soon as the first chunk of one newer than it had is asked for. */
+/**
+ * Returns a storage that corrupts its snapshot files at the first snapshot read after `faults.isRotten` is
+ * set.
+ */
 function rottingBeforeRestore(id: string, faults: { isRotten: boolean }): Storage {
   return {
     open: async (request) =>
@@ -248,13 +254,13 @@ function rottingBeforeRestore(id: string, faults: { isRotten: boolean }): Storag
   };
 }
 
-describe('a leader whose snapshot rots while it runs', () => {
+describe('a leader whose snapshot is corrupted on disk while it runs', () => {
   it.each([
-    { what: 'of the last entry it applied', more: 0 },
+    { what: 'of the last applied entry', more: 0 },
     { what: 'of an earlier entry', more: 3 },
-  ])('does not send it, $what, says so once, and sends another', async ({ more }) => {
+  ])('reports the damaged snapshot $what once, and sends a new one instead', async ({ more }) => {
     await written(22, () => compacting);
-    // The third is away until the log of the others begins after its end.
+    // The third replica stays down until the others have compacted past the end of its log.
     const two = await Promise.all(
       ['n1', 'n2'].map((id) => open(id, { bootstrap: { members }, ...compacting })),
     );
@@ -277,7 +283,7 @@ describe('a leader whose snapshot rots while it runs', () => {
     expect(damaged[0]?.error).toBeInstanceOf(SnapshotDamaged);
     expect(failed).toEqual([]);
     expect(transferred).toContain('completed');
-    // From its own as well, when it was opened.
+    // The replica also restored its own snapshot when it was opened.
     expect(n3.machine.restored).toBe(2);
   });
 });

@@ -24,7 +24,7 @@ const members = ids.map((id) => ({ id, address: id }));
 const folderOf = (id: string): string => join(directory, id);
 const storageOf = (id: string) => fileStorage({ directory: folderOf(id) });
 
-/** Three members, of which everyone has everything; then all are stopped. */
+/** Runs a cluster of three until every member has applied all entries, then stops it. */
 async function stopped(): Promise<{ total: number; incarnations: Map<string, string> }> {
   const snapshots = snapshotPolicy({ entries: 4, keepEntries: 2 });
   const { leader, nodes: old } = await nodes.found(ids, (id) => ({ storage: storageOf(id), snapshots }));
@@ -66,7 +66,7 @@ const lose = (id: string): Promise<void> => damage(id, damages['both copies of t
 interface Started {
   readonly node: Node;
   readonly told: RaftNodeEvents['storage-put-aside'][0][];
-  /** Requests to be let in. */
+  /** The number of join requests that the node has sent. */
   readonly asked: { count: number };
 }
 
@@ -81,18 +81,18 @@ async function start(id: string): Promise<Started> {
   return { node, told, asked };
 }
 
-/** Each has asked to be let in for long enough for several elections. */
+/** Waits until each node has been sending join requests for as long as several elections take. */
 function askedOften(asking: readonly Started[]): Promise<unknown> {
   return eventually(() => truth(asking.every(({ asked }) => asked.count >= 16)));
 }
 
-describe('a replica whose promises are lost', () => {
-  it.each(Object.entries(damages))('comes back as another server where %s', async (_what, files) => {
+describe('a replica that lost its durable state', () => {
+  it.each(Object.entries(damages))('rejoins as a new server if %s', async (_what, files) => {
     const { total, incarnations } = await stopped();
     await damage('n1', files);
     const started = await Promise.all(ids.map(start));
     const [struck] = started;
-    if (struck === undefined) throw new Error('nobody started');
+    if (struck === undefined) throw new Error('no node was started');
     await eventually(() =>
       truth(
         struck.node
@@ -118,13 +118,15 @@ describe('a replica whose promises are lost', () => {
     expect(others).toEqual([]);
   });
 
-  it('says so, with the others, where a majority is struck at once, and nobody leads', async () => {
+  it('reports its quarantine, and no leader is elected, if a majority loses its state at once', async () => {
     const { incarnations } = await stopped();
     await Promise.all(['n1', 'n2'].map(lose));
     const started = await Promise.all(ids.map(start));
     const [n1, n2, n3] = started.map(({ node }) => node);
-    if (n1 === undefined || n2 === undefined || n3 === undefined) throw new Error('not all started');
-    // The one that remembers is asked by both, which it can do nothing about, and misses both of their old selves.
+    if (n1 === undefined || n2 === undefined || n3 === undefined)
+      throw new Error('not all nodes were started');
+    // Both damaged replicas ask the intact one to admit them, but it has no quorum without their old
+    // incarnations.
     const asking = await eventually(() => {
       const { newcomers } = n3.status();
       return newcomers.length === 2 ? newcomers : undefined;
@@ -145,7 +147,7 @@ describe('a replica whose promises are lost', () => {
   });
 
   it.each(['both copies of the hard state are missing', 'the identity is missing'] as const)(
-    'founds no second cluster, where of all of them %s',
+    'does not bootstrap a second cluster if on every replica %s',
     async (what) => {
       await stopped();
       await Promise.all(ids.map((id) => damage(id, damages[what])));
@@ -155,7 +157,7 @@ describe('a replica whose promises are lost', () => {
       for (const { node } of started) {
         expect(node.status()).toMatchObject({ state: 'running', leader: null, lastIndex: 0 });
       }
-      // Nor after a restart, or by somebody who was really emptied.
+      // No cluster is bootstrapped after a restart either, even by a replica whose disk was really wiped.
       await nodes.close();
       await rm(folderOf('n1'), { recursive: true });
       const again = await Promise.all(ids.map(start));
@@ -167,7 +169,7 @@ describe('a replica whose promises are lost', () => {
 });
 
 describe('a running replica', () => {
-  it('that finds its promises lost stops, and is another server from its next start on', async () => {
+  it('stops when it finds its durable state lost, and rejoins as a new server after a restart', async () => {
     const fault = { isDue: false };
     const { leader, nodes: all } = await nodes.found(ids, (id) => ({
       storage: fileStorage({ directory: folderOf(id), doors: failingOnce(fault, id) }),
@@ -175,7 +177,8 @@ describe('a running replica', () => {
     await leader.propose(1);
     const n2 = all.find(({ id }) => id === 'n2');
     if (n2 === undefined) throw new Error('no n2');
-    // Else its state machine is still empty, and it goes on as another server without a restart.
+    // Wait until n2 has applied entries. With an empty state machine it would continue as a new server
+    // without a restart.
     await eventually(() => truth(n2.status().appliedIndex === leader.status().appliedIndex));
     const { incarnation } = n2.status();
     const stopped = next(n2, 'stopped');
@@ -197,7 +200,7 @@ describe('a running replica', () => {
   });
 });
 
-/** The disk of n2 fails its next write, once that is due. */
+/** Returns a storage platform on which the next write of n2 fails once `fault.isDue` is set. */
 function failingOnce(fault: { isDue: boolean }, id: string): StorageDoors {
   const doors = nodeStorageDoors();
   if (id !== 'n2') return doors;
@@ -214,11 +217,11 @@ function failingOnce(fault: { isDue: boolean }, id: string): StorageDoors {
   return { ...doors, disk: { ...doors.disk, open } };
 }
 
-describe('the only voter', () => {
+describe('a replica that lost its durable state and has no peer to recover from', () => {
   it.each([
-    ['named alone', { members: [{ id: 'n1', address: 'n1' }] }],
-    ['whatever it was told at its start', { members }],
-  ])('is refused and left as it is, %s', async (_what, bootstrap) => {
+    ['its bootstrap list names only itself', { members: [{ id: 'n1', address: 'n1' }] }],
+    ['its bootstrap list names other members', { members }],
+  ])('is refused and left unchanged as the only voter, when %s', async (_what, bootstrap) => {
     const { leader } = await nodes.found(['n1'], () => ({ storage: storageOf('n1') }));
     await leader.propose(1);
     await nodes.close();
@@ -234,14 +237,14 @@ describe('the only voter', () => {
     expect(await readdir(folderOf('n1'))).toEqual(before);
   });
 
-  it('is refused where nobody is named that could let it in again', async () => {
+  it('is refused and left unchanged if its options name no member that could readmit it', async () => {
     await stopped();
     await lose('n2');
     const before = await readdir(folderOf('n2'));
     const opening = nodes.open({ id: 'n2', storage: storageOf('n2') });
     await expect(opening).rejects.toMatchObject({
       reason: 'damaged',
-      message: expect.stringContaining('name them in `join`'),
+      message: expect.stringContaining('list them in `join`'),
     });
     expect(await readdir(folderOf('n2'))).toEqual(before);
   });

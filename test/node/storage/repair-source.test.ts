@@ -14,7 +14,7 @@ const command = (index: number, term: number, bytes = 8): Entry => ({
   term,
   payload: new Uint8Array(bytes).fill(index % 256),
 });
-/** 1..100: term 1 up to 60, then term 2; payloads of 8 bytes. */
+/** Entries 1 to 100 with 8-byte payloads. They have term 1 up to index 60, and term 2 after it. */
 const entries = Array.from({ length: 100 }, (_, i) => command(i + 1, i < 60 ? 1 : 2));
 const oneBytes = entryBytes(command(1, 1));
 const peer = { id: 'n2', incarnation: '00000000000000bb', boot: 1 };
@@ -80,8 +80,8 @@ beforeEach(async () => {
   ({ instance, log } = await logWith(entries));
 });
 
-describe('entries that another lost', () => {
-  it('are given whole, as they are, under the id of the request', async () => {
+describe('entries requested from RepairSource', () => {
+  it('are returned complete and unchanged, with the id of the request', async () => {
     const asked = request(40, 70);
     expect(await sourceOver(log).ask(asked)).toEqual({
       kind: 'RepairAnswer',
@@ -92,11 +92,11 @@ describe('entries that another lost', () => {
   });
 
   it.each([
-    ['nothing fits: the last one alone', 1, span(70, 70)],
-    ['three fit', 3 * oneBytes, span(68, 70)],
-    ['all but one fit', 30 * oneBytes, span(41, 70)],
-    ['just all fit', 31 * oneBytes, span(40, 70)],
-  ])('are given from their end on, consecutive and at least one; %s', async (_what, bytesMax, indexes) => {
+    ['if none fits the limit, only the last', 1, span(70, 70)],
+    ['if three fit', 3 * oneBytes, span(68, 70)],
+    ['if all but one fit', 30 * oneBytes, span(41, 70)],
+    ['if all fit exactly', 31 * oneBytes, span(40, 70)],
+  ])('are returned as a non-empty run at the end of the range; %s', async (_what, bytesMax, indexes) => {
     const given = held(await sourceOver(log).ask(request(40, 70, { bytesMax })));
     expect(Array.isArray(given) && given.at(-1)).toBe(70);
     expect(given).toEqual(span(70 - given.length + 1, 70));
@@ -104,7 +104,7 @@ describe('entries that another lost', () => {
     expect(given.length).toBeLessThanOrEqual(indexes.length);
   });
 
-  it('fit whatever they weigh: large ones before small ones, and small before large', async () => {
+  it('stay within the byte limit whether large entries come before or after small ones', async () => {
     for (const weigh of [(i: number) => (i < 90 ? 5_000 : 1), (i: number) => (i < 90 ? 1 : 5_000)]) {
       const { log: uneven } = await logWith(
         entries.map(({ index, term }) => command(index, term, weigh(index))),
@@ -117,13 +117,13 @@ describe('entries that another lost', () => {
     }
   });
 
-  it('never weigh more than the own bound says, whatever is asked for', async () => {
+  it('stay within the local byte limit even if the request allows more', async () => {
     const { ask } = sourceOver(log, 4 * oneBytes);
     const given = held(await ask(request(1, 99, { bytesMax: Number.MAX_SAFE_INTEGER })));
     expect(given.length).toBeLessThanOrEqual(4);
   });
 
-  it('are looked for by few reads, however long the range is', async () => {
+  it('are found with few reads, however long the range is', async () => {
     const reads: number[] = [];
     const counted: Pick<LogStorage, 'read' | 'termAt'> = {
       termAt: (index) => (index <= 1_000_000 ? 1 : null),
@@ -140,21 +140,21 @@ describe('entries that another lost', () => {
     expect(Math.min(...reads)).toBeGreaterThan(990_000);
   });
 
-  it('may be their own anchor', async () => {
+  it('may include the anchor entry itself', async () => {
     expect(held(await sourceOver(log).ask(request(100, 100, { anchor: { index: 100, term: 2 } })))).toEqual([
       100,
     ]);
   });
 });
 
-describe('it is said that they are', () => {
-  it('not held where the anchor has another term, or is no entry', async () => {
+describe('the refusal of a repair request', () => {
+  it('is `not-held` if the anchor entry is missing or has another term', async () => {
     const { ask } = sourceOver(log);
     expect(held(await ask(request(40, 70, { anchor: { index: 71, term: 3 } })))).toBe('not-held');
     expect(held(await ask(request(40, 100, { anchor: { index: 101, term: 2 } })))).toBe('not-held');
   });
 
-  it('compacted where the log begins after them, and are given as far as it holds them', async () => {
+  it('is `compacted` if the entire range is compacted, while a partly compacted range returns the rest', async () => {
     const { ask, state } = sourceOver(log);
     state.log.floorIndex = 50;
     expect(held(await ask(request(40, 50)))).toBe('compacted');
@@ -162,7 +162,7 @@ describe('it is said that they are', () => {
     expect(held(await ask(request(40, 53)))).toEqual([51, 52, 53]);
   });
 
-  it('not held where this log has lost them too; what is left of them is given, and never a hole read', async () => {
+  it('is `not-held` if this log lost the entries too, while intact entries are returned without reading a hole', async () => {
     await instance.close();
     const storage = new DamagedStorage();
     await (await logWith(entries, storage)).instance.close();
@@ -177,8 +177,8 @@ describe('it is said that they are', () => {
     expect(failures).toEqual([]);
   });
 
-  it('not held when the log was written anew while they were read', async () => {
-    // The read began before the write, and still saw what the write has cut.
+  it('is `not-held` if the log was overwritten during the read', async () => {
+    // The read started before the write, so it returns entries that the write has since truncated.
     const raced: Pick<LogStorage, 'read' | 'termAt'> = {
       termAt: (index) => log.termAt(index),
       read: async (range) => {
@@ -194,8 +194,9 @@ describe('it is said that they are', () => {
     expect(held(await sourceOver(raced).ask(request(40, 60)))).toBe('not-held');
   });
 
-  it('not held even when the very anchor stands there again, behind entries that were read of another log', async () => {
-    // What was read lies in a branch that came and went; the anchor, and what belongs before it, is back.
+  it('is `not-held` if the entries read were from an overwritten branch, even though the anchor matches again', async () => {
+    // The read returns entries of a branch that was overwritten. The log has the anchor and its real
+    // predecessors again.
     const branch = span(50, 60).map((index) => command(index, 2));
     const raced: Pick<LogStorage, 'read' | 'termAt'> = {
       termAt: (index) => log.termAt(index),
@@ -209,7 +210,7 @@ describe('it is said that they are', () => {
     );
   });
 
-  it('compacted when they were compacted while they were read', async () => {
+  it('is `compacted` if the entries were compacted during the read', async () => {
     const { ask, state } = sourceOver({
       termAt: (index) => (index <= state.log.floorIndex ? null : log.termAt(index)),
       read: () => {
@@ -221,8 +222,8 @@ describe('it is said that they are', () => {
   });
 });
 
-describe('who asks', () => {
-  it('has one request under way, and others have theirs; the rest is dropped', async () => {
+describe('a peer that requests a repair', () => {
+  it('has one request in progress at most, with eight across all peers, and further requests are dropped', async () => {
     const waiting: (() => void)[] = [];
     const slow: Pick<LogStorage, 'read' | 'termAt'> = {
       termAt: (index) => log.termAt(index),
@@ -254,12 +255,12 @@ describe('who asks', () => {
   });
 
   it.each([
-    ['for nothing', request(5, 4)],
+    ['for an empty range', request(5, 4)],
     ['for entry 0', request(0, 4)],
-    ['for half an entry', request(1.5, 4)],
-    ['for what lies after the anchor', request(5, 8, { anchor: { index: 7, term: 1 } })],
-    ['for no bytes', request(5, 8, { bytesMax: 0 })],
-    ['for what is no number', request(Number.NaN, 8)],
+    ['for a fractional index', request(1.5, 4)],
+    ['for entries after the anchor', request(5, 8, { anchor: { index: 7, term: 1 } })],
+    ['for zero bytes', request(5, 8, { bytesMax: 0 })],
+    ['for an index that is NaN', request(Number.NaN, 8)],
   ])('%s gets no answer', async (_what, asked) => {
     const { source, answers, failures } = sourceOver(log);
     source.receive(peer, asked);
@@ -268,7 +269,7 @@ describe('who asks', () => {
   });
 });
 
-it('a disk that fails to read them is a failed storage', async () => {
+it('a read error while serving a repair request is reported as a storage failure', async () => {
   const failure = new StorageFailed('the disk is gone');
   const { ask, failures } = sourceOver({
     termAt: (index) => log.termAt(index),
@@ -278,7 +279,7 @@ it('a disk that fails to read them is a failed storage', async () => {
   expect(failures).toEqual([failure]);
 });
 
-it('a memory storage serves as any other', async () => {
+it('repair requests are also served from a memory storage', async () => {
   const plain = await (await memoryStorage().open({ id: 'n1' })).openLog('default');
   await plain.write({
     writeId: { boot: 1, sequence: 1 },

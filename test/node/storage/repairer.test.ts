@@ -11,7 +11,7 @@ import { DamagedStorage } from '../damaged-storage.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 const { electionTimeoutMinMs: timeoutMs, electionTimeoutMaxMs } = defaultRaftOptions;
-/** The first of the others, always. */
+/** A random source that always picks the lowest value, so the first peer is asked first. */
 const random = { integer: (from: number) => from, bytes: () => new Uint8Array(8) };
 const self = { id: 'n1', incarnation: '00000000000000aa', boot: 2 };
 const entries: Entry[] = Array.from({ length: 30 }, (_, i) => ({
@@ -21,7 +21,7 @@ const entries: Entry[] = Array.from({ length: 30 }, (_, i) => ({
   payload: Uint8Array.of(i),
 }));
 
-/** Entries 1 to 30, of which the disk has lost the ranges. */
+/** Opens a log of entries 1 to 30 whose disk has lost the given ranges. */
 async function damagedLog(...lost: { from: number; to: number }[]): Promise<LogStorage> {
   const storage = new DamagedStorage();
   const instance = await storage.open({ id: 'n1' });
@@ -77,19 +77,19 @@ class Repairing {
     this.repairer.start();
   }
 
-  /** What was told since the last look. */
+  /** Returns and clears the calls recorded so far. */
   news(): string[] {
     return this.told.splice(0);
   }
 
-  /** The request that is under way, or an earlier one. */
+  /** Returns the latest request, or the one `back` requests before it. */
   asked(back = 0): { readonly to: string; readonly request: RepairRequest } {
     const found = this.#asked.at(-1 - back);
-    if (found === undefined) throw new Error('nothing was asked');
+    if (found === undefined) throw new Error('no request was sent');
     return found;
   }
 
-  /** The one that was asked last answers with these. */
+  /** Answers the latest request, or the one `back` requests before it, with these entries. */
   async give(given: readonly Entry[], back = 0): Promise<void> {
     const { to, request } = this.asked(back);
     this.repairer.onAnswer(to, gives(request, given));
@@ -112,8 +112,8 @@ beforeEach(async () => {
   r = new Repairing(log);
 });
 
-describe('a hole is filled', () => {
-  it('by one peer, from its end to its beginning, each piece anchored anew', async () => {
+describe('a hole in the log', () => {
+  it('is filled backwards from one peer, with a new anchor for each request', async () => {
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
     expect(r.asked().request).toMatchObject({
       requestId: { boot: 2, sequence: 1 },
@@ -136,7 +136,7 @@ describe('a hole is filled', () => {
     expect(await log.read({ from: 1, to: 30, bytesMax: 1e6 })).toEqual(entries);
   });
 
-  it('after those behind it, at the beginning and at the end of the log too', async () => {
+  it('is filled after later holes, including holes at the start and the end of the log', async () => {
     r = new Repairing(await damagedLog({ from: 1, to: 2 }, { from: 10, to: 15 }, { from: 30, to: 30 }));
     await r.give(span(30, 30));
     await r.give(span(10, 15));
@@ -152,7 +152,7 @@ describe('a hole is filled', () => {
     ]);
   });
 
-  it('by a second peer when the first has a part', async () => {
+  it('is completed by a second peer if the first has only part of it', async () => {
     await r.give(span(13, 15));
     r.refuse('compacted');
     expect(r.repairer.failures).toEqual(new Map([['n2', 'compacted']]));
@@ -167,16 +167,16 @@ describe('a hole is filled', () => {
     ]);
   });
 
-  it('by nobody where there is none', async () => {
+  it('is not searched for in an intact log, which sends no requests', async () => {
     r = new Repairing(await damagedLog());
     expect([r.news(), r.clock.timersSet]).toEqual([[], 0]);
   });
 });
 
-describe('on a disk that is nearly full', () => {
+describe('a repair on a nearly full disk', () => {
   const three = span(13, 15).reduce((sum, entry) => sum + entryBytes(entry), 0);
 
-  it('no more is asked for than can be spared, until it has space', async () => {
+  it('requests no more than the spare bytes until there is space again', async () => {
     r.state.stall = { ...noStall, diskNearlyFull: true, spareBytes: three };
     r.clock.advance(timeoutMs);
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
@@ -191,7 +191,7 @@ describe('on a disk that is nearly full', () => {
     expect(r.news()).toEqual(['3 of n3', 'repaired']);
   });
 
-  it('what was asked for before is not written', async () => {
+  it('does not write entries that were requested before the disk filled up', async () => {
     r.state.stall = { ...noStall, diskNearlyFull: true, spareBytes: 0 };
     await r.give(span(10, 15));
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
@@ -202,8 +202,8 @@ describe('on a disk that is nearly full', () => {
   });
 });
 
-describe('a peer that is of no use is passed over:', () => {
-  it('one that does not answer, for its time', () => {
+describe('the repairer moves on to the next peer', () => {
+  it('when a peer does not respond within an election timeout', () => {
     r.clock.advance(timeoutMs - 1);
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
     r.clock.advance(1);
@@ -215,16 +215,16 @@ describe('a peer that is of no use is passed over:', () => {
     ['nothing', []],
     ['entries with a gap', [...span(10, 12), ...span(14, 15)]],
     ['another range', span(9, 14)],
-    ['more than was asked for', span(9, 15)],
-    ['terms beyond the anchor', [{ kind: 'noop', index: 15, term: 2 }]],
+    ['more entries than requested', span(9, 15)],
+    ['terms above that of the anchor', [{ kind: 'noop', index: 15, term: 2 }]],
     [
-      'terms that fall',
+      'decreasing terms',
       [
         { kind: 'noop', index: 14, term: 1 },
         { kind: 'noop', index: 15, term: 0 },
       ],
     ],
-  ])('one that gives %s; the next one is asked, and nothing was written', async (_what, lie) => {
+  ])('when a peer returns %s, and writes none of it', async (_what, lie) => {
     await r.give(lie);
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     expect(r.repairer.failures).toEqual(new Map([['n2', 'wrong-answer']]));
@@ -233,7 +233,7 @@ describe('a peer that is of no use is passed over:', () => {
     expect(r.repairer.failures).toEqual(new Map([['n2', 'wrong-answer']]));
   });
 
-  it('one that gives the last entry of the log with another term than it had', async () => {
+  it('when a peer returns the last entry of the log with a different term', async () => {
     r = new Repairing(await damagedLog({ from: 28, to: 30 }));
     await r.give([{ kind: 'noop', index: 30, term: 1 }]);
     expect(r.news()).toEqual(['ask n2 28..30 at 30/2', 'ask n3 28..30 at 30/2']);
@@ -241,7 +241,7 @@ describe('a peer that is of no use is passed over:', () => {
     expect(r.news()).toEqual(['3 of n3', 'repaired']);
   });
 
-  it('all of them, as often as it takes, with a pause after each round', async () => {
+  it('in repeated rounds until one has the entries, pausing after each round', async () => {
     for (let round = 0; round < 3; round += 1) {
       expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
       r.refuse();
@@ -256,7 +256,7 @@ describe('a peer that is of no use is passed over:', () => {
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1', '6 of n2', 'repaired']);
   });
 
-  it('and whoever is known by then is asked in the next round', () => {
+  it('from an up-to-date peer list at the start of each round', () => {
     r.peers = [];
     r.refuse();
     r.refuse();
@@ -269,22 +269,22 @@ describe('a peer that is of no use is passed over:', () => {
   });
 });
 
-describe('an answer', () => {
-  it('that comes late is as good as another', async () => {
+describe('a repair response', () => {
+  it('is accepted after its request has timed out', async () => {
     r.clock.advance(timeoutMs);
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     await r.give(span(10, 15), 1);
     expect(r.news()).toEqual(['6 of n2', 'repaired']);
   });
 
-  it('of an earlier round is as good as another', async () => {
+  it('is accepted from an earlier round', async () => {
     for (let wait = 0; wait < 3; wait += 1) r.clock.advance(timeoutMs);
     expect(r.news().map((line) => line.slice(0, 6))).toEqual(['ask n2', 'ask n3', 'ask n2']);
     await r.give(span(10, 15), 2);
     expect(r.news()).toEqual(['6 of n2', 'repaired']);
   });
 
-  it('of another end of the hole, of another run or of another peer is none', async () => {
+  it('is ignored if it is for an outdated range, another boot or request, or from another peer', async () => {
     const { to, request } = r.asked();
     const answer = gives(request, span(10, 15));
     r.repairer.onAnswer('n3', answer);
@@ -298,7 +298,7 @@ describe('an answer', () => {
     expect(r.news()).toEqual(['2 of n2', 'ask n2 10..13 at 14/1']);
   });
 
-  it('that comes twice is written once', async () => {
+  it('is written only once if it arrives twice', async () => {
     const { to, request } = r.asked();
     const answer = gives(request, span(10, 15));
     r.repairer.onAnswer(to, answer);
@@ -308,8 +308,8 @@ describe('an answer', () => {
   });
 });
 
-describe('what nobody has is left to the leader', () => {
-  it('once it says that it has not got it either, and every other was asked', () => {
+describe('leaving missing entries to replication from the leader', () => {
+  it('happens once the leader reports that it lacks them and every other peer has been asked', () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     r.refuse('compacted');
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
@@ -319,14 +319,14 @@ describe('what nobody has is left to the leader', () => {
     expect(r.news()).toEqual([]);
   });
 
-  it('without waiting for ever for those who are away', () => {
+  it('does not wait indefinitely for peers that are down', () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     r.refuse();
     r.clock.advance(timeoutMs);
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1', 'abandoned']);
   });
 
-  it('not while the leader itself has not answered, and at once when it does', () => {
+  it('waits for the leader to respond, and then happens at once', () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     r.clock.advance(timeoutMs);
     r.refuse();
@@ -335,7 +335,7 @@ describe('what nobody has is left to the leader', () => {
     expect(r.news()).toEqual(['abandoned']);
   });
 
-  it('not while none is known: one that appears is asked in the next round', () => {
+  it('needs a known leader, and one that appears is asked in the next round', () => {
     r.refuse();
     r.refuse();
     r.state.leader = { id: 'n3', incarnation: 'i' };
@@ -346,7 +346,7 @@ describe('what nobody has is left to the leader', () => {
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1', 'abandoned']);
   });
 
-  it('not when it lies: then it is asked again', async () => {
+  it('does not happen if the leader returns invalid entries, so it is asked again', async () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     await r.give([]);
     r.refuse();
@@ -355,7 +355,7 @@ describe('what nobody has is left to the leader', () => {
     expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
   });
 
-  it('also of a hole of which a part was found', async () => {
+  it('also happens after part of the hole has been filled', async () => {
     r.state.leader = { id: 'n3', incarnation: 'i' };
     await r.give(span(14, 15));
     r.refuse('compacted');
@@ -365,28 +365,28 @@ describe('what nobody has is left to the leader', () => {
 });
 
 describe('a repair ends', () => {
-  it('with its boot, whatever is under way', async () => {
+  it('on stop(), ignoring the response to a pending request', async () => {
     r.repairer.stop();
     await r.give(span(10, 15));
     expect([r.news(), r.clock.timersSet]).toEqual([['ask n2 10..15 at 16/1'], 0]);
     expect(log.termAt(12)).toBeNull();
   });
 
-  it('with its boot, also while a piece is being written', async () => {
+  it('on stop(), even while entries are being written', async () => {
     const given = r.give(span(10, 15));
     r.repairer.stop();
     await given;
     expect([r.news(), r.whole]).toEqual([['ask n2 10..15 at 16/1'], null]);
   });
 
-  it('when the core does not wait for it any more', async () => {
+  it('when the core no longer waits for it', async () => {
     r.state.repairing = false;
     await r.give(span(10, 15));
     expect([r.news(), r.clock.timersSet]).toEqual([['ask n2 10..15 at 16/1'], 0]);
     expect(log.termAt(12)).toBeNull();
   });
 
-  it('when the hole was written over meanwhile', async () => {
+  it('when the hole has been overwritten in the meantime', async () => {
     await log.write({
       writeId: { boot: 2, sequence: 1 },
       cutFrom: 8,
@@ -396,7 +396,7 @@ describe('a repair ends', () => {
     expect([r.news(), r.clock.timersSet, r.whole]).toEqual([['ask n2 10..15 at 16/1'], 0, null]);
   });
 
-  it('with the storage when that fails', async () => {
+  it('with a storage failure if a write fails', async () => {
     const broken = {
       recovered: log.recovered,
       termAt: () => 1,

@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => nodes.close());
 
-it('damage on an idle replica is found by a scrub, and repaired, though nobody writes or reads', async () => {
+it('a scrub finds corruption on an idle replica, which is then repaired without any client reads or writes', async () => {
   const ids = ['n1', 'n2', 'n3'];
   const disks = new Map(ids.map((id) => [id, new MemoryDisk()]));
   const { leader, nodes: all } = await nodes.found(ids, (id) => ({

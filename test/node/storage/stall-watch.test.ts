@@ -8,7 +8,7 @@ function setUp() {
   const applied = { index: 0 };
   const watch = new StallWatch(clock, { storageStallMs: 100, applyStallMs: 1000 }, () => applied.index, {
     stalled: (what, forMs) => seen.push(`${what} for ${forMs}`),
-    answered: (what) => seen.push(`${what} goes on`),
+    answered: (what) => seen.push(`${what} resumed`),
   });
   const pass = (ms: number): void => {
     clock.advance(ms);
@@ -17,8 +17,8 @@ function setUp() {
   return { clock, seen, applied, watch, pass };
 }
 
-describe('a write', () => {
-  it('that takes as long as is bearable is noticed, and its end too', () => {
+describe('a write watched by StallWatch', () => {
+  it('is reported as stalled at the time limit, and as resumed when it ends', () => {
     const { watch, seen, pass } = setUp();
     watch.writeBegun();
     pass(99);
@@ -28,10 +28,10 @@ describe('a write', () => {
     pass(500);
     expect(seen).toHaveLength(1);
     watch.writeEnded();
-    expect(seen).toEqual(['storage for 100', 'storage goes on']);
+    expect(seen).toEqual(['storage for 100', 'storage resumed']);
   });
 
-  it('that follows another is late once the disk has not answered anything for so long', () => {
+  it('that is queued behind another is timed from the last completed write', () => {
     const { watch, seen, pass } = setUp();
     watch.writeBegun();
     pass(60);
@@ -41,21 +41,21 @@ describe('a write', () => {
     pass(90);
     expect(seen).toEqual([]);
     pass(10);
-    // It was handed over 130 ms ago, 30 before the disk answered the one before it.
+    // The second write was submitted 130 ms ago, 30 ms before the first one completed.
     expect(seen).toEqual(['storage for 100']);
   });
 
-  it('that ended just in time is not taken for late, though the timer ran first', () => {
+  it('is not reported if it completes in the same event-loop turn in which the timer fires', () => {
     const { clock, watch, seen } = setUp();
     watch.writeBegun();
-    // The process stood still: the timer is due, and so is the completion.
+    // The process was paused, so the timer and the completion are both due.
     clock.advance(5000);
     watch.writeEnded();
     clock.endTurn();
     expect(seen).toEqual([]);
   });
 
-  it('in a storage that was given up is of no interest any more', () => {
+  it('is no longer watched after stop()', () => {
     const { clock, watch, seen, pass } = setUp();
     watch.writeBegun();
     pass(100);
@@ -65,7 +65,7 @@ describe('a write', () => {
     expect(clock.timersSet).toBe(0);
   });
 
-  it('leaves one timer, however many there are', () => {
+  it('shares one timer with all other writes', () => {
     const { clock, watch, pass } = setUp();
     for (let i = 0; i < 50; i += 1) {
       watch.writeBegun();
@@ -77,8 +77,8 @@ describe('a write', () => {
   });
 });
 
-describe('commands being applied', () => {
-  it('are late only when none of them ended for long enough', () => {
+describe('commands watched by StallWatch', () => {
+  it('are reported as stalled only if none finishes within the time limit', () => {
     const { watch, seen, applied, pass } = setUp();
     watch.applyBegun();
     for (let i = 1; i <= 5; i += 1) {
@@ -91,7 +91,7 @@ describe('commands being applied', () => {
     expect(seen).toEqual(['state-machine for 1000']);
     applied.index = 6;
     pass(1000);
-    expect(seen).toEqual(['state-machine for 1000', 'state-machine goes on']);
+    expect(seen).toEqual(['state-machine for 1000', 'state-machine resumed']);
     watch.applyEnded();
     expect(seen).toHaveLength(2);
   });
