@@ -1,5 +1,5 @@
 /**
- * The public API: a replicated state machine inside the user's process.
+ * The main entry point of Kontiki, a Raft library that runs a replicated state machine inside your process.
  *
  * @module kontiki
  */

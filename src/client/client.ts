@@ -13,8 +13,8 @@ import { OwnSession } from './own-session.ts';
 import { type Asking, Question } from './question.ts';
 
 /**
- * Uses a cluster from a process that is no member of it. It returns at once, connects by itself, and goes on doing so until it is
- * closed.
+ * Creates a client, which uses a cluster from a process that is not a member. Returns immediately; the client
+ * connects in the background, and keeps reconnecting until it is closed.
  *
  * ```ts
  * await using client = connect({ members: [{ id: 'n1', address: '10.0.0.1:7001' }] });
@@ -22,9 +22,9 @@ import { type Asking, Question } from './question.ts';
  * const answer = await client.read(query);
  * ```
  *
- * The nodes have to be opened with `serveClients: true`.
+ * The nodes must be opened with `serveClients: true`.
  *
- * @throws InvalidOptions with every mistake in the options.
+ * @throws InvalidOptions listing every validation problem in the options.
  */
 export function connect<Command, Result = unknown, Query = Anything, Answer = unknown>(
   options: ClientOptions<Command, Result, Query, Answer>,
@@ -32,7 +32,7 @@ export function connect<Command, Result = unknown, Query = Anything, Answer = un
   return new Client(clientSettings(options));
 }
 
-/** See `connect`. Types are those of the nodes' state machine. */
+/** A client of a cluster, created by `connect`. The type parameters are those of the nodes' state machine. */
 export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   readonly #settings: ClientSettings<Command, Result, Query, Answer>;
   readonly #reading: Asking<Answer>;
@@ -51,7 +51,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     this.#reading = {
       carrier: courier,
       answerOf: (outcome) => {
-        if (outcome.kind !== 'answered') throw new Error(`a read was answered with ${outcome.kind}`);
+        if (outcome.kind !== 'answered') throw new Error(`unexpected answer to a read: ${outcome.kind}`);
         return codecs.answer.decode(outcome.payload);
       },
       onEnded,
@@ -59,16 +59,19 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   }
 
   /**
-   * Has a command applied, exactly once, and resolves with what the state machine returned for it. It is sent again, to whoever
-   * leads, until there is an answer or time is up.
+   * Proposes a command, and resolves with the value that the state machine returned for it. The client
+   * resends the command to the current leader until it gets an answer or the call times out (default:
+   * `requestTimeoutMs`). Resending never applies the command twice.
    *
-   * @throws OutcomeUnknown: timeout, abort or `close` came first; it may still be applied.
-   * @throws ProposalDropped, Overloaded, ValueRefused, Closed: it never will be.
-   * @throws CommandRefused when the state machine refused it.
-   * @throws SessionExpired when the cluster forgot this client while an answer was missing.
+   * @throws OutcomeUnknown if the call timed out or was aborted, or the client was closed, after the command
+   *   was sent. The command may still be applied.
+   * @throws ProposalDropped, Overloaded, ValueRefused or Closed if the command will never be applied.
+   * @throws CommandRefused if the state machine refused the command.
+   * @throws SessionExpired if the client's session expired while an answer was outstanding, or the command
+   *   was applied and its result is lost.
    */
   propose(command: Command, options: RequestOptions = {}): Promise<Result> {
-    // Not `async`, nor is `read`: that makes two promises more for each call.
+    // Neither this method nor `read` is `async`, which would allocate two more promises per call.
     try {
       const limits = this.#limitsOf(options, notProposed);
       const encoded = this.#settings.codecs.command.encode(command);
@@ -80,10 +83,14 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   }
 
   /**
-   * Reads. Unless told otherwise the answer reflects everything acknowledged anywhere before the call.
+   * Runs a query against the state machine, and resolves with its result. The consistency level defaults to
+   * the client's `readConsistency`, then to the node's, then to `linearizable`, which reflects every command
+   * acknowledged before the call.
    *
-   * @throws ReadFailed, TooStale, Overloaded, Closed; InvalidOptions for an unknown consistency, or a lease read that the nodes do not
-   *   allow.
+   * @throws ReadFailed if the read timed out or was aborted, or the state machine's `query` threw.
+   * @throws TooStale if a local read cannot be proven to satisfy `maxStalenessMs`.
+   * @throws InvalidOptions for an unknown consistency level, or a lease read that the nodes do not allow.
+   * @throws Overloaded if too many calls are pending, or Closed if the client is closed.
    */
   read(query: Query, options: ReadOptions = {}): Promise<Answer> {
     const { codecs, readConsistency } = this.#settings;
@@ -111,9 +118,11 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   }
 
   /**
-   * Resolves with who leads, once that is known.
+   * Resolves with the leader's id and address once a leader is known.
    *
-   * @throws ReadFailed when nobody is within the time, or when aborted; Closed.
+   * @throws ReadFailed if no leader is known within `timeoutMs` (default: `requestTimeoutMs`), or the call is
+   *   aborted.
+   * @throws Closed if the client is closed.
    */
   async waitForLeader(options: RequestOptions = {}): Promise<{ id: NodeId; address: string }> {
     const limits = this.#limitsOf(options, notRead);
@@ -121,7 +130,10 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     return this.#courier.waitForLeader(limits).finally(this.#onEnded);
   }
 
-  /** Ends what is under way, and lets the cluster forget this client, for which it waits a second at most. Idempotent. */
+  /**
+   * Closes the client's session, waiting at most one second for the cluster to confirm, then disconnects and
+   * rejects any calls that are still pending. Idempotent.
+   */
   close(): Promise<void> {
     this.#courier.isClosing = true;
     this.#closing ??= this.#session.close(CLOSE_WITHIN_MS).finally(() => this.#courier.close());
@@ -133,8 +145,10 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   }
 
   /**
-   * @param neverBegan - makes the error of what nobody waits for any more.
-   * @throws why the call is not begun.
+   * Returns the timeout and signal for a new call.
+   *
+   * @param notStartedError - Creates the error for a call whose signal is already aborted.
+   * @throws if the client is closed or overloaded, the options are invalid, or the signal is already aborted.
    */
   #limitsOf(options: RequestOptions, neverBegan: GiveUp): RequestLimits {
     const refused = this.#refusal(options, neverBegan);
@@ -150,15 +164,13 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     if (this.#closing !== null) return new Closed(null, 'client');
     const mistake = refusalOf(options, neverBegan);
     if (mistake !== null || this.#underWay < this.#settings.pendingRequestsMax) return mistake;
-    return new Overloaded(
-      'pending-requests',
-      `${this.#underWay} calls are under way; wait for some to finish`,
-    );
+    return new Overloaded('pending-requests', `${this.#underWay} calls are pending; wait for some to finish`);
   }
 }
 
 const CLOSE_WITHIN_MS = 1000;
 
-const notRead: GiveUp = (_isSent, why, cause) => new ReadFailed(`nothing was begun: ${why}`, { cause });
+const notRead: GiveUp = (_isSent, why, cause) =>
+  new ReadFailed(`the call was not started: ${why}`, { cause });
 const notProposed: GiveUp = (_isSent, why, cause) =>
-  new ProposalDropped(`nothing was begun: ${why}`, { cause });
+  new ProposalDropped(`the command was not proposed: ${why}`, { cause });

@@ -4,8 +4,9 @@ import type { BootstrapMember } from '../raft/message.ts';
 import { type LinkSettings, ReplicaLink } from './replica-link.ts';
 
 /**
- * The cluster as a client knows it: a link to every member, and who leads. It begins with the members that it was given, and
- * follows the configuration as the replicas tell it, so it finds those that came later, and those that moved.
+ * A client's view of the cluster: a link to every member, and the current leader. It starts from the
+ * configured members and then follows the configuration that the replicas report, so it finds members that
+ * were added or moved.
  */
 export class ClusterView {
   readonly #given: readonly BootstrapMember[];
@@ -15,7 +16,10 @@ export class ClusterView {
   #clusterId: ClusterId | null = null;
   #wayToLeader: ReplicaLink | null = null;
 
-  /** @param onChange - told when somebody can be asked who could not before, or leads who did not. */
+  /**
+   * @param onChange - Called when a replica becomes reachable or unreachable, or reports a new leader or
+   *   configuration.
+   */
   constructor(given: readonly BootstrapMember[], settings: LinkSettings, onChange: () => void) {
     this.#given = given;
     this.#settings = settings;
@@ -23,14 +27,18 @@ export class ClusterView {
     this.#follow(given);
   }
 
-  /** Of those that replicas say lead, the one of the latest term. A deposed one may be the last to hear of it. */
+  /**
+   * The leader of the highest term that any replica reports. Lower terms are ignored, because a deposed
+   * leader may be the last to learn of its successor.
+   */
   get leader(): BootstrapMember | null {
     return this.#latest?.leader ?? null;
   }
 
   /**
-   * null while it is not known, or cannot be reached. Who leads says so itself, at once: a connection on which others are heard
-   * of first may have ended without a word, as it does when a machine loses its power.
+   * The link to the leader, or null if the leader is unknown or unreachable. A leader reports its own
+   * leadership immediately. If only other replicas report it, the link to the leader may have died silently,
+   * as after a power loss, so it is not used.
    */
   get leaderLink(): ReplicaLink | null {
     const latest = this.#latest;
@@ -39,7 +47,10 @@ export class ClusterView {
     return link !== undefined && leader?.id === link.id && term === latest?.term ? link : null;
   }
 
-  /** The leader; or else one that hears it, while this client does not: it hands over what only the leader can do. */
+  /**
+   * The link for requests that need the leader: the leader itself or, if the client cannot reach it, a
+   * replica that knows the leader and forwards to it.
+   */
   get wayToLeader(): ReplicaLink | null {
     return this.#wayToLeader;
   }
@@ -51,23 +62,26 @@ export class ClusterView {
     return this.leaderLink ?? [...this.#links.values()].find(hears) ?? null;
   }
 
-  /** Whoever can be asked. */
+  /** A link to any reachable replica, preferring the leader. Null if none is reachable. */
   get anyLink(): ReplicaLink | null {
     return this.leaderLink ?? [...this.#links.values()].find(({ news }) => news !== null) ?? null;
   }
 
-  /** For the error of whoever waited in vain. */
+  /** Describes the known leader and the state of each link, for the error of a call that timed out. */
   get whyNoLeader(): string {
     const links = [...this.#links.values()];
     const unreached = links.filter(({ news }) => news === null).map(({ why }) => why);
     const reached = links.filter(({ news }) => news !== null).map(({ id }) => id);
-    const isReached = this.leaderLink === null ? ', and cannot be reached' : '';
-    const who = this.leader === null ? 'nobody is known to lead' : `${this.leader.id} leads${isReached}`;
+    const isReached = this.leaderLink === null ? ', but cannot be reached' : '';
+    const who = this.leader === null ? 'no leader is known' : `${this.leader.id} is the leader${isReached}`;
     const heard = reached.length === 0 ? [] : [`${reached.join(', ')} can be reached`];
     return [who, ...heard, ...unreached].join('; ');
   }
 
-  /** Somebody waits until there is a leader. */
+  /**
+   * Notifies all links that a call is waiting for a leader, so that they check that their connections are
+   * alive.
+   */
   expectNews(): void {
     for (const link of this.#links.values()) link.expectNews();
   }
@@ -77,8 +91,8 @@ export class ClusterView {
   }
 
   /**
-   * Of replicas that hear a leader, what the one of the latest term said, and of several the one whose log has the latest
-   * configuration.
+   * The most recent topology update that names a leader: the one with the highest term and, within a term,
+   * the latest configuration.
    */
   get #latest(): ClusterNews | null {
     let latest: ClusterNews | null = null;
@@ -97,7 +111,10 @@ export class ClusterView {
     this.#onChange();
   }
 
-  /** Under one id there may be two for a while: a server, and itself before its disk was emptied. */
+  /**
+   * Opens and closes links to match the member list. One id can be listed twice for a while: the incarnations
+   * of a server from before and after its disk was wiped.
+   */
   #follow(members: readonly BootstrapMember[]): void {
     const ids = new Set(members.map(({ id }) => id));
     for (const [id, link] of this.#links) {
@@ -125,6 +142,6 @@ export class ClusterView {
     this.#clusterId ??= clusterId;
     return clusterId === null || clusterId === this.#clusterId
       ? null
-      : `it belongs to cluster ${clusterId}, and this client to ${this.#clusterId}: check the addresses`;
+      : `the replica belongs to cluster ${clusterId}, but this client uses cluster ${this.#clusterId}: check the addresses`;
   }
 }

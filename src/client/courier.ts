@@ -9,22 +9,28 @@ import { ClusterView } from './cluster-view.ts';
 import type { Carried, Carrier } from './errand.ts';
 import type { LinkSettings, ReplicaLink } from './replica-link.ts';
 
-/** Carries each attempt of an errand to the replica that can do it, as soon as there is one. */
+/**
+ * Sends each attempt of a client call to a replica that can serve it, as soon as one is reachable, and
+ * schedules retries.
+ */
 export class Courier implements Carrier {
   readonly timers: CommonTimer;
   isClosing = false;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #cluster: ClusterView;
-  /** Nobody can be asked at present. */
+  /** The calls for which no suitable replica is reachable at the moment. */
   readonly #waiting = new Set<Carried>();
   readonly #waitingForLeader = new Set<AwaitedRequest<BootstrapMember>>();
-  /** To whom what only a leader can do was sent last. */
+  /** The link most recently chosen for requests that need the leader. */
   #leader: ReplicaLink | null = null;
-  /** To whom it was sent before, until nobody waits for their answers any more. */
+  /**
+   * Links previously used to reach the leader, each with the timer after which its unanswered requests count
+   * as lost.
+   */
   readonly #deposed = new Map<ReplicaLink, TimerHandle>();
 
-  /** @param requestTimeoutMs - of most requests. */
+  /** @param requestTimeoutMs - The default timeout. Calls with this timeout share one timer. */
   constructor(members: readonly BootstrapMember[], settings: LinkSettings, requestTimeoutMs: number) {
     this.#clock = settings.clock;
     this.#random = settings.random;
@@ -36,7 +42,12 @@ export class Courier implements Carrier {
     return this.#clock.now();
   }
 
-  /** @param timeoutMs - for the replica. At first all that it has: there, requests of one length share a timer. */
+  /**
+   * Sends an attempt of the call, or queues the call until a suitable replica is reachable.
+   *
+   * @param timeoutMs - The timeout sent to the replica. A first attempt sends the call's full timeout,
+   *   because requests with equal timeouts can share a timer on the replica.
+   */
   carry(errand: Carried, timeoutMs = errand.timeoutMs): void {
     const what = errand.what();
     const isLocal = what.kind === 'read' && what.consistency === 'local';
@@ -52,7 +63,11 @@ export class Courier implements Carrier {
     if (tooLarge !== null) errand.end(new ProposalDropped(`the request was not sent: ${tooLarge}`));
   }
 
-  /** Many callers wait a moment for room in their session, again and again: those go on sharing a timer at the replica. */
+  /**
+   * Dispatches a call that waited for space in the session window. Short waits are common, so after a wait of
+   * under a tenth of the timeout the full timeout is still sent, and the call can share a timer on the
+   * replica.
+   */
   carryAfterWait(errand: Carried): void {
     if (this.now() - errand.begunAt < errand.timeoutMs / 10) this.carry(errand);
     else this.#carryLate(errand);
@@ -65,7 +80,10 @@ export class Courier implements Carrier {
     });
   }
 
-  /** A moment, longer after each failure, and drawn, so that not all who failed together come back together. */
+  /**
+   * Calls back after an exponential backoff with random jitter, so that calls that failed together do not
+   * retry together.
+   */
   afterPause(failures: number, goOn: () => void): void {
     this.#clock.setTimer(this.#random.integer(1, 2 + Math.min(PAUSE_MS_MAX, 2 ** failures)), goOn);
   }
@@ -74,7 +92,11 @@ export class Courier implements Carrier {
     if (this.#waiting.size > 0) this.#waiting.delete(errand);
   }
 
-  /** @throws ReadFailed, Closed */
+  /**
+   * Resolves once a leader is known.
+   *
+   * @throws ReadFailed on timeout or abort, or Closed if the client is closed.
+   */
   waitForLeader(limits: RequestLimits): Promise<BootstrapMember> {
     const { leader } = this.#cluster;
     if (leader !== null) return Promise.resolve(leader);
@@ -85,7 +107,7 @@ export class Courier implements Carrier {
     return request.promise;
   }
 
-  /** For the error of whoever waited in vain. */
+  /** Describes the known leader and the state of each link, for the error of a call that timed out. */
   get whyNoLeader(): string {
     return this.#cluster.whyNoLeader;
   }
@@ -98,7 +120,10 @@ export class Courier implements Carrier {
     this.timers.stop();
   }
 
-  /** A replica holds no place for it once the caller has given up. */
+  /**
+   * Dispatches a call with only its remaining time, so that the replica drops the request when the caller
+   * times out.
+   */
   #carryLate(errand: Carried): void {
     this.carry(errand, Math.max(1, errand.begunAt + errand.timeoutMs - this.now()));
   }
@@ -111,8 +136,9 @@ export class Courier implements Carrier {
   }
 
   /**
-   * A leader that handed over answers what it has in its log in a moment. One that the others do not hear any more never may,
-   * and what was sent to it has to go to the next.
+   * Switches to a new route to the leader, and gives the old link a short grace period. A leader that
+   * transferred leadership soon answers the requests in its log. A leader that is cut off may never answer,
+   * and its requests must then be retried on the new link.
    */
   #onDeposed(former: ReplicaLink | null, next: ReplicaLink): void {
     this.#leader = next;
@@ -122,13 +148,13 @@ export class Courier implements Carrier {
     if (former === null) return;
     const timer = this.#clock.setTimer(LAST_ANSWERS_MS, () => {
       this.#deposed.delete(former);
-      former.letGo(`${next.id} is asked now`);
+      former.letGo(`the client switched to ${next.id} before an answer arrived`);
     });
     this.#deposed.set(former, timer);
   }
 
   readonly #noLeader: GiveUp = (_isSent, why, cause) =>
-    new ReadFailed(`nobody could be asked: ${why}; ${this.#cluster.whyNoLeader}`, { cause });
+    new ReadFailed(`no leader was found: ${why}; ${this.#cluster.whyNoLeader}`, { cause });
 }
 
 const LAST_ANSWERS_MS = 250;

@@ -7,10 +7,10 @@ import type { Timers } from '../node/requests/common-timer.ts';
 import { Request, type RequestLimits, type RequestOwner } from '../node/requests/request.ts';
 import type { Asker, Outcome } from './replica-link.ts';
 
-/** What a replica made of a request, unless it failed. */
+/** Any outcome that a replica can report for a request, except a failure. */
 export type Delivered = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
 
-/** An errand as its carrier sees it. */
+/** The parts of a client call that the dispatcher uses. */
 export interface Carried extends Asker {
   readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
   readonly timeoutMs: number;
@@ -22,24 +22,25 @@ export interface Carried extends Asker {
 export interface Carrier {
   readonly timers: Timers;
   readonly whyNoLeader: string;
-  /** The client is being closed: nothing is tried again. */
+  /** True once the client is closing. Failed attempts are then not retried. */
   readonly isClosing: boolean;
   now(): number;
   carryAgain(errand: Carried, failures: number): void;
-  /** Nobody waits for it any more. */
+  /** Removes a settled call from the calls that are waiting for a replica. */
   forget(errand: Carried): void;
 }
 
 /**
- * One call of a client, through one attempt after another, until one settles the matter or time is up. Only for what does no
- * harm twice. It has one promise and one timer, however many attempts it takes: these cost more than all else of a call.
+ * One client call, retried until an attempt gives a final result or the call times out. Use it only for
+ * idempotent operations. All attempts share one promise and one timer, because those are the most expensive
+ * parts of a call.
  */
 export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
-  /** Its `inLog`: an attempt was sent, and has no outcome yet. */
+  /** The call's timeout and settlement state. Here `request.inLog` means that an attempt is in flight. */
   readonly request: Request<Value>;
   readonly timeoutMs: number;
   readonly begunAt: number;
-  /** An attempt that has ended may have had an effect. */
+  /** True if a failed attempt may nevertheless have taken effect. */
   protected isDoubtful = false;
   readonly #carrier: Carrier;
   readonly #caller = new AwaitingCaller<Value>();
@@ -59,10 +60,10 @@ export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
     return this.#caller.promise;
   }
 
-  /** What the next attempt asks for. */
+  /** Returns the request to send in the next attempt. */
   abstract what(): ClientRequest;
 
-  /** No attempt follows the one that ended so. */
+  /** Fails the call with this error, without further attempts. */
   abstract end(error: KontikiError): void;
 
   onOutcome(outcome: Outcome): void {
@@ -91,20 +92,20 @@ export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
     this.#caller.reject(error);
   }
 
-  /** What it throws, the call rejects with. */
+  /** Handles a replica's answer. If this method throws, the call rejects with that error. */
   protected abstract onDelivered(outcome: Delivered): void;
 
-  /** The error of a call whose time is up, or that was aborted. */
+  /** Creates the error for a call that timed out or was aborted. */
   protected abstract errorOfGivingUp(isSent: boolean, why: string, cause: unknown): KontikiError;
 
   protected onSettled(): void {}
 
-  /** Why no attempt is under way. */
+  /** Explains why no attempt is in flight, for the timeout or abort error. */
   protected whatKeeps(): string {
     const { whyNoLeader } = this.#carrier;
     return this.#lastFailure === null
       ? whyNoLeader
-      : `${whyNoLeader}; the last attempt ended so: ${this.#lastFailure.message}`;
+      : `${whyNoLeader}; the last attempt failed: ${this.#lastFailure.message}`;
   }
 
   #leave(): void {
@@ -122,7 +123,11 @@ export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
   }
 }
 
-/** A caller can wait while there is too much to do; but what may have been done already has to be found out. */
+/**
+ * Returns whether to retry after this error. `Overloaded` is normally passed to the caller, which can back
+ * off. It is retried only if an earlier attempt may have taken effect, because that outcome must be
+ * determined.
+ */
 function isPassing(error: KontikiError, isDoubtful: boolean): boolean {
   if (error instanceof Overloaded) return isDoubtful;
   return error instanceof NotLeader || error instanceof Closed || error instanceof OutcomeUnknown;

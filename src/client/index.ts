@@ -1,5 +1,5 @@
 /**
- * For processes that use a cluster and are no members of it.
+ * The client library, for processes that use a cluster without being members of it.
  *
  * @module kontiki/client
  */

@@ -15,33 +15,49 @@ import { tcpDial } from '../transport/tcp-dial.ts';
 import { TlsLinks } from '../transport/tls.ts';
 import { certificatesOf, type TlsOptions } from '../transport/tls-options.ts';
 
-/** What `connect` takes. */
+/** The options of `connect`. */
 export interface ClientOptions<Command, Result, Query, Answer> {
-  /** Some members of the cluster, and where their transports listen. The others are learnt from them. */
+  /**
+   * One or more members of the cluster, each with its id and transport address. The client discovers the
+   * other members from them.
+   */
   readonly members: readonly BootstrapMember[];
-  /** Whose log is used, as the nodes name it. Default `default`. */
+  /** The name of the Raft group, which must match the nodes' `group` option. Default: `'default'`. */
   readonly group?: GroupId | undefined;
-  /** The same codecs as the nodes have. Default: `msgpackCodec`. */
+  /**
+   * Encodes commands. This codec and the three below must match the nodes' options of the same names.
+   * Default: `msgpackCodec`.
+   */
   readonly codec?: CommandCodec<Command> | undefined;
   readonly resultCodec?: CommandCodec<Result> | undefined;
   readonly queryCodec?: CommandCodec<Query> | undefined;
   readonly answerCodec?: CommandCodec<Answer> | undefined;
-  /** How long `propose` and `read` go on trying unless told otherwise; milliseconds. Default 10,000. */
+  /** How long a call keeps retrying if it does not set `timeoutMs`, in milliseconds. Default: 10,000. */
   readonly requestTimeoutMs?: number | undefined;
-  /** Calls under way; beyond it they are refused. Default 65,536. */
+  /** The maximum number of pending calls. Further calls fail with `Overloaded`. Default: 65,536. */
   readonly pendingRequestsMax?: number | undefined;
-  /** What `read` promises unless told otherwise. Default: what the nodes promise their own callers. */
+  /**
+   * The consistency level of reads that do not set `consistency`. Default: the `readConsistency` of the node
+   * that serves the read.
+   */
   readonly readConsistency?: ReadConsistency | undefined;
   /**
-   * For a cluster with encrypted links: a certificate of its authority. A function is asked for each connection, so it may read
-   * new certificates from their files.
+   * The TLS settings for a cluster that uses TLS, with a client certificate issued by the cluster's
+   * certificate authority. A function is called for each new connection, so it can reload renewed
+   * certificates. Default: no TLS.
    */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
-  /** Waits between attempts to connect grow from `fromMs` (default 50) to `toMs` (default 2000), jittered. */
+  /**
+   * The backoff between connection attempts, in milliseconds. It grows from `fromMs` (default: 50) to `toMs`
+   * (default: 2,000), with jitter.
+   */
   readonly reconnect?:
     | { readonly fromMs?: number | undefined; readonly toMs?: number | undefined }
     | undefined;
-  /** The doors of time, randomness and network. Default: the machine's, and TCP. */
+  /**
+   * Replaces the clock, the source of randomness or the network, for example in a simulation. Default: the
+   * system's clock and randomness, and TCP.
+   */
   readonly doors?:
     | {
         readonly clock?: Clock | undefined;
@@ -51,7 +67,7 @@ export interface ClientOptions<Command, Result, Query, Answer> {
     | undefined;
 }
 
-/** The options, checked and complete. */
+/** The validated client options, with defaults filled in. */
 export interface ClientSettings<Command, Result, Query, Answer> {
   readonly members: readonly BootstrapMember[];
   readonly group: GroupId;
@@ -71,7 +87,11 @@ export interface ClientSettings<Command, Result, Query, Answer> {
   readonly dial: Dial;
 }
 
-/** @throws InvalidOptions with every mistake. */
+/**
+ * Validates the client options and fills in defaults.
+ *
+ * @throws InvalidOptions listing every validation problem.
+ */
 export function clientSettings<Command, Result, Query, Answer>(
   options: ClientOptions<Command, Result, Query, Answer>,
 ): ClientSettings<Command, Result, Query, Answer> {
@@ -105,7 +125,7 @@ export function clientSettings<Command, Result, Query, Answer>(
   };
 }
 
-/** Every option there is; one that is missing here does not compile. */
+/** All option names. The type makes an omission a compile error. */
 const KNOWN: Readonly<Record<keyof ClientOptions<unknown, unknown, unknown, unknown>, true>> = {
   members: true,
   group: true,
@@ -122,9 +142,12 @@ const KNOWN: Readonly<Record<keyof ClientOptions<unknown, unknown, unknown, unkn
 };
 
 export const dialTiming = {
-  /** So long a connection has to become one, handshake included. */
+  /** The time allowed for connecting, including the handshake. */
   handshakeTimeoutMs: 5000,
-  /** Between signs of life asked of a replica that is sent to; after three without one the connection is given up. */
+  /**
+   * The interval between keep-alive probes on a connection in use. The connection is closed after three
+   * intervals without a response.
+   */
   keepAliveMs: 2000,
 };
 
@@ -137,7 +160,7 @@ function mistakesIn<Command, Result, Query, Answer>(
   if (Array.isArray(members) && members.length > 0) {
     mistakes.push(...memberMistakes('members', members).mistakes);
   } else mistakes.push('members: expected a list of at least one { id, address }');
-  if (group !== undefined && !isId(group)) mistakes.push(`group: ${shown(group)} is no id`);
+  if (group !== undefined && !isId(group)) mistakes.push(`group: ${shown(group)} is not a valid id`);
   mistakes.push(...codecMistakes(options));
   for (const name of ['requestTimeoutMs', 'pendingRequestsMax'] as const) {
     if (options[name] !== undefined) mistakes.push(...notPositive(name, options[name]));

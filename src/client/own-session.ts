@@ -12,15 +12,16 @@ import { SessionWindow } from './session-window.ts';
 export interface OwnSessionParts<Result> {
   readonly courier: Courier;
   readonly results: CommandCodec<Result>;
-  /** For opening one. */
+  /** The timeout for opening a session, in milliseconds. */
   readonly timeoutMs: number;
-  /** A call of `propose` has. */
+  /** Called when a `propose` call settles. */
   onEnded(): void;
 }
 
 /**
- * The session in which a client proposes, so that it may send a command again whenever an answer is missing. It is opened with
- * the first command, and anew once the cluster does not know it any more.
+ * The session in which a client proposes its commands, which makes it safe to resend a command whose answer
+ * is missing. The session is opened for the first command, and a new one is opened if the cluster has dropped
+ * it.
  */
 export class OwnSession<Result> {
   readonly #courier: Courier;
@@ -28,7 +29,7 @@ export class OwnSession<Result> {
   readonly #placing: Placing<Result>;
   #session: SessionWindow | null = null;
   #isOpening = false;
-  /** Those that wait for a session, or for room in its window, the first to come first. */
+  /** The proposals that are waiting for a session or for space in its window, in call order. */
   readonly #waiting = new RenewedSet<Proposal<Result>>();
   #admitsSoon = false;
 
@@ -42,7 +43,7 @@ export class OwnSession<Result> {
       whyNoPlace: () =>
         this.#session === null
           ? `no session is open; ${courier.whyNoLeader}`
-          : `as many commands have no answer as the session's window holds (${this.#session.size})`,
+          : `the session window is full (${this.#session.size} unanswered commands)`,
       onGone: (session) => {
         if (this.#session === session) this.#session = null;
       },
@@ -55,14 +56,17 @@ export class OwnSession<Result> {
     };
   }
 
-  /** Rejects as `Client.propose` does. */
+  /** Proposes an encoded command, and rejects with the same errors as `Client.propose`. */
   propose(command: Uint8Array, limits: RequestLimits): Promise<Result> {
     const proposal = new Proposal(this.#placing, command, limits);
     this.#place(proposal);
     return proposal.promise;
   }
 
-  /** Lets the cluster forget the session; if it does not hear of this, the session expires. */
+  /**
+   * Rejects the waiting proposals and asks the cluster to close the session. If that request is lost, the
+   * session expires by itself.
+   */
   async close(timeoutMs: number): Promise<void> {
     for (const proposal of [...this.#waiting]) proposal.end(new Closed(null, 'client'));
     if (this.#session !== null)
@@ -80,7 +84,10 @@ export class OwnSession<Result> {
     }
   }
 
-  /** Not at once: the signal or the timer that made room may be about to end those that wait, too. */
+  /**
+   * Admits waiting proposals in a microtask. The abort signal or timer that freed space in the window may be
+   * about to end the waiting proposals too, and those must not be sent.
+   */
   #admitSoon(): void {
     if (this.#admitsSoon) return;
     this.#admitsSoon = true;
@@ -100,7 +107,10 @@ export class OwnSession<Result> {
     }
   }
 
-  /** For as long as somebody waits for it. A session that is opened, and of which nothing is heard, expires unused. */
+  /**
+   * Opens a session, retrying for as long as any proposal is waiting. If an answer is lost, the session that
+   * it opened expires unused.
+   */
   async #open(): Promise<void> {
     this.#isOpening = true;
     for (let failures = 1; this.#session === null && this.#waiting.size > 0; failures += 1) {
@@ -112,7 +122,7 @@ export class OwnSession<Result> {
     if (this.#session !== null) this.#admit(this.#session);
   }
 
-  /** null: it came to nothing. */
+  /** Sends a request that opens or closes a session. Resolves with null if the request fails. */
   #ask(what: ClientRequest, timeoutMs: number): Promise<Delivered | null> {
     const asking = { carrier: this.#courier, answerOf: (outcome: Delivered) => outcome, onEnded: () => {} };
     const question = new Question(asking, what, { timeoutMs });

@@ -6,23 +6,24 @@ import { refusalError } from '../node/sessions/refusal-error.ts';
 import { type Carrier, type Delivered, Errand } from './errand.ts';
 import type { SessionWindow } from './session-window.ts';
 
-/** Whoever gives commands their places in a session. */
+/** The session manager as seen by a proposal. It assigns each command a sequence number in a session. */
 export interface Placing<Result> {
   readonly carrier: Carrier;
   decode(result: Uint8Array): Result;
-  /** Gives it a place, now or later, and has it carried then. */
+  /** Assigns the proposal a sequence number, now or once the window has space, and then dispatches it. */
   place(proposal: Proposal<Result>): void;
   whyNoPlace(): string;
-  /** The cluster does not know it any more. */
+  /** Called when the cluster reports that it no longer knows the session. */
   onGone(session: SessionWindow): void;
-  /** It has no place any more, and waits for none. */
+  /** Called when a proposal has settled, and so neither holds nor awaits a sequence number. */
   onLeft(proposal: Proposal<Result>): void;
   onEnded(): void;
 }
 
 /**
- * One command of a client. All its attempts have the same bytes and the same place in one session, so it is applied once
- * (dissertation 6.3). It moves to another session only when each attempt in the first is known to have had no effect.
+ * One command of a client. Every attempt sends the same bytes with the same session and sequence number, so
+ * the command is applied at most once (dissertation 6.3). It moves to a new session only if every attempt in
+ * the old one is known to have had no effect.
  */
 export class Proposal<Result> extends Errand<Result> {
   readonly #placing: Placing<Result>;
@@ -42,7 +43,7 @@ export class Proposal<Result> extends Errand<Result> {
   }
 
   what(): ClientRequest {
-    if (this.#session === null) throw new Error('a command was to be sent without a session');
+    if (this.#session === null) throw new Error('cannot send a command without a session');
     const { id: session, lowestUnanswered } = this.#session;
     return { kind: 'command', session, sequence: this.#sequence, lowestUnanswered, command: this.#command };
   }
@@ -53,7 +54,7 @@ export class Proposal<Result> extends Errand<Result> {
 
   protected onDelivered(outcome: Delivered): void {
     if (outcome.kind === 'refused') this.#onRefused(outcome);
-    else if (outcome.kind !== 'applied') throw new Error(`a command was answered with ${outcome.kind}`);
+    else if (outcome.kind !== 'applied') throw new Error(`unexpected answer to a command: ${outcome.kind}`);
     else if (outcome.isRefusal) this.request.fail(decodeRefusal(outcome.payload));
     else this.request.succeed(this.#decode(outcome.payload));
   }
@@ -86,7 +87,7 @@ export class Proposal<Result> extends Errand<Result> {
       return this.#placing.decode(result);
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      throw new SessionExpired('result-dropped', `what was kept of its result cannot be read: ${why}`, false);
+      throw new SessionExpired('result-dropped', `its stored result cannot be decoded: ${why}`, false);
     }
   }
 }

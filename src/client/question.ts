@@ -9,15 +9,18 @@ export interface Asking<Answer> {
   onEnded(): void;
 }
 
-/** A call that leaves the state machine as it is. Whatever became of its attempts, it has no outcome that could be unknown. */
+/**
+ * A client call that does not change the state machine: a read, or opening or closing a session. It never
+ * fails with `OutcomeUnknown`; a lost attempt is reported as `ReadFailed`.
+ */
 export class Question<Answer> extends Errand<Answer> {
   readonly #asking: Asking<Answer>;
   readonly #what: ClientRequest;
 
-  constructor(asking: Asking<Answer>, what: ClientRequest, limits: RequestLimits) {
+  constructor(asking: Asking<Answer>, clientRequest: ClientRequest, limits: RequestLimits) {
     super(asking.carrier, limits, asking.onEnded);
     this.#asking = asking;
-    this.#what = what;
+    this.#what = clientRequest;
   }
 
   what(): ClientRequest {
@@ -35,7 +38,8 @@ export class Question<Answer> extends Errand<Answer> {
   }
 
   protected errorOfGivingUp(isSent: boolean, why: string, cause: unknown): KontikiError {
-    const what = isSent || this.isDoubtful ? 'no answer' : 'nobody could be asked';
-    return new ReadFailed(`${what}: ${why}`, { cause });
+    const summary =
+      isSent || this.isDoubtful ? 'no answer was received' : 'no replica could serve the request';
+    return new ReadFailed(`${summary}: ${why}`, { cause });
   }
 }

@@ -12,36 +12,42 @@ export interface LinkSettings extends Backoff {
   readonly group: GroupId;
 }
 
-/** What a link asks and tells. */
+/** Callbacks from a link to the cluster view that owns it. */
 export interface LinkOwner {
-  /** Why whoever answers is of no use; null: it is of the cluster that this client knows. */
+  /** Returns why the connected replica must not be used, or null if it belongs to this client's cluster. */
   doubt(clusterId: ClusterId | null): string | null;
-  /** It said something about the cluster, or cannot be asked any more. */
+  /** Called when the replica sends a topology update, or the connection closes. */
   onNews(): void;
 }
 
-/** `lost`: the connection ended first, and the request was carried out or not. */
+/**
+ * The outcome of one attempt. `lost` means that no answer will arrive, and the request may or may not have
+ * been executed.
+ */
 export type Outcome = RequestOutcome | { readonly kind: 'lost'; readonly why: string };
 
 export interface Asker {
   onOutcome(outcome: Outcome): void;
 }
 
-/** The way to one replica. While there is none it dials again, after growing pauses, wherever the replica may be. */
+/**
+ * A client's connection to one replica. While disconnected, it reconnects with backoff, trying each known
+ * address of the replica.
+ */
 export class ReplicaLink {
   readonly id: NodeId;
   readonly #settings: LinkSettings;
   readonly #owner: LinkOwner;
-  /** Where it may be, tried in turn. */
+  /** The known addresses of the replica, tried in rotation. */
   #addresses: readonly string[] = [];
   #attempts = 0;
-  /** Since a connection was made last. */
+  /** The number of connection failures since the replica was last reached. */
   #failures = 0;
   #channel: DialledChannel | null = null;
   #messageBytesMax = 0;
   #news: ClusterNews | null = null;
   #timer: TimerHandle | null = null;
-  #why = 'it has not answered yet';
+  #why = 'no answer yet';
   #closed = false;
   #lastRequest = 0;
   readonly #asked = new RenewedMap<number, Asker>();
@@ -52,17 +58,17 @@ export class ReplicaLink {
     this.#owner = owner;
   }
 
-  /** What it said last about the cluster; null while it cannot be asked. */
+  /** The replica's latest topology update, or null while the link is not connected. */
   get news(): ClusterNews | null {
     return this.#news;
   }
 
-  /** Why it cannot be asked. */
+  /** Describes why the replica is unreachable, for error messages. */
   get why(): string {
     return `${this.id} at ${this.#addresses.join(' or ')}: ${this.#why}`;
   }
 
-  /** A connection that stands is kept. */
+  /** Sets the addresses to dial. An existing connection is kept. */
   reachAt(addresses: readonly string[]): void {
     if (addresses.join(' ') === this.#addresses.join(' ')) return;
     this.#addresses = addresses;
@@ -71,12 +77,16 @@ export class ReplicaLink {
     if (this.#channel === null) this.#dial();
   }
 
-  /** Only while there is news. @returns null, or why the request cannot be sent at all. */
+  /**
+   * Sends a request. Call this only while the link is connected, that is, while `topology` is not null.
+   *
+   * @returns null on success, or an explanation if the request is too large to send.
+   */
   ask(request: ClientRequest, timeoutMs: number, asker: Asker): string | null {
     const id = this.#lastRequest + 1;
     const message = encodeClientRequest({ id, timeoutMs }, request);
     if (message.length > this.#messageBytesMax) {
-      return `it has ${message.length} bytes, and ${this.id} takes up to ${this.#messageBytesMax}`;
+      return `it has ${message.length} bytes, but ${this.id} accepts at most ${this.#messageBytesMax}`;
     }
     this.#lastRequest = id;
     this.#asked.set(id, asker);
@@ -84,19 +94,22 @@ export class ReplicaLink {
     return null;
   }
 
-  /** Its last word may be the last for ever. */
+  /**
+   * Asks the channel to check that the connection is alive. A connection that died silently would never
+   * deliver the next topology update.
+   */
   expectNews(): void {
     this.#channel?.expectNews?.();
   }
 
-  /** Nobody waits any more for what was asked so far. */
+  /** Stops waiting for all outstanding requests, and reports each of them as lost. */
   letGo(why: string): void {
     const waiting = [...this.#asked.values()];
     this.#asked.clear();
     for (const asker of waiting) asker.onOutcome({ kind: 'lost', why });
   }
 
-  /** Its owner hears no more of it. */
+  /** Closes the link permanently. The owner receives no further callbacks. */
   close(): void {
     this.#closed = true;
     this.#clearTimer();
@@ -121,12 +134,12 @@ export class ReplicaLink {
   }
 
   #onOpened({ clusterId, messageBytesMax }: ClientWelcome): void {
-    const doubt = this.#owner.doubt(clusterId);
-    if (doubt !== null) {
-      this.#channel?.close(doubt);
+    const problem = this.#owner.doubt(clusterId);
+    if (problem !== null) {
+      this.#channel?.close(problem);
       return;
     }
-    // Where it was found it is looked for first the next time.
+    // Try this address first on the next reconnect.
     this.#attempts -= 1;
     this.#messageBytesMax = messageBytesMax;
   }
@@ -139,7 +152,7 @@ export class ReplicaLink {
       this.#owner.onNews();
       return;
     }
-    // Whoever asked may have given up.
+    // There is no handler if the request was already reported as lost.
     const asker = this.#asked.get(answer.id);
     this.#asked.delete(answer.id);
     asker?.onOutcome(answer);

@@ -1,12 +1,18 @@
 import type { SessionId } from '../node/sessions/session-record.ts';
 
-/** The sequences of one session: which is next, and from which on answers are still wanted (dissertation 6.3). */
+/**
+ * Tracks the sequence numbers of one session: the next one to assign, and the lowest one that still awaits an
+ * answer (dissertation 6.3).
+ */
 export class SessionWindow {
   readonly id: SessionId;
   readonly size: number;
   #next = 1;
   #lowestUnanswered = 1;
-  /** Above the lowest; most end in their order, and never come here. */
+  /**
+   * Released sequence numbers above the lowest unanswered one. Most commands finish in order and never enter
+   * this set.
+   */
   readonly #released = new Set<number>();
 
   constructor(id: SessionId, size: number) {
@@ -14,7 +20,10 @@ export class SessionWindow {
     this.size = size;
   }
 
-  /** Never above a sequence that is taken and not released: the cluster forgets the results below it. */
+  /**
+   * The lowest sequence number that has not been released. It must never pass a command that is still
+   * pending, because the cluster discards the cached results below it.
+   */
   get lowestUnanswered(): number {
     return this.#lowestUnanswered;
   }
@@ -28,7 +37,10 @@ export class SessionWindow {
     return this.#next - 1;
   }
 
-  /** Answered or not, nobody asks for it any more. Once for each. */
+  /**
+   * Marks a sequence number as finished, whether it was answered or abandoned. Call this once per sequence
+   * number.
+   */
   release(sequence: number): void {
     if (sequence !== this.#lowestUnanswered) {
       this.#released.add(sequence);

@@ -1,6 +1,8 @@
 import { CommandRefused } from './errors.ts';
 
-/** What the state machine made of a command: what `apply` returned, or the refusal that it threw. */
+/**
+ * The outcome of applying a command: the value that `apply` returned, or the `CommandRefused` that it threw.
+ */
 export type Answer =
   | { readonly kind: 'result'; readonly value: unknown }
   | { readonly kind: 'refusal'; readonly error: CommandRefused };
@@ -9,7 +11,7 @@ export function resultOf(value: unknown): Answer {
   return { kind: 'result', value };
 }
 
-/** Whatever was thrown that is no refusal is thrown again. */
+/** Wraps a `CommandRefused` as an outcome. Any other error is rethrown. */
 export function refusalOf(error: unknown): Answer {
   if (error instanceof CommandRefused) return { kind: 'refusal', error };
   throw error;

@@ -12,15 +12,18 @@ import type { SessionOutcome } from './sessions/session-table.ts';
 import type { SnapshotContent } from './snapshots/snapshot-content.ts';
 import type { CommandCodec, StateMachine } from './state-machine.ts';
 
-/** What became of an entry; undefined for one that is no command. */
+/**
+ * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.
+ */
 type Outcome = Answer | SessionOutcome | undefined;
 
-/** The part of a state machine that applies; what a query takes and returns does not matter here. */
+/** The methods of a state machine that the applier calls. The query types are irrelevant here. */
 type Applies<Command, Result> = Pick<StateMachine<Command, Result, unknown, unknown>, 'apply' | 'restore'>;
 
 /**
- * Feeds committed entries to the state machine, one after another, each once, or replaces its state by a
- * snapshot's; and keeps the table of sessions in step with it. It outlives a reopened storage, as the running state machine does.
+ * Applies committed entries to the state machine, in order and once each, or restores its state from a
+ * snapshot. Keeps the session table in sync with the state machine. Like the running state machine, the
+ * applier survives a reopening of the storage.
  */
 export class Applier<Command, Result> {
   readonly #stateMachine: Applies<Command, Result>;
@@ -31,7 +34,7 @@ export class Applier<Command, Result> {
   readonly #onApplied: (entry: Entry, result: unknown) => void;
   #appliedIndex: Index = 0;
   #running: Promise<void> = Promise.resolve();
-  /** Nothing is applied before it settles, which it does well. */
+  /** While set, no entry is applied until this promise resolves. The promise never rejects. */
   #held: Promise<void> | null = null;
   #midCommand = false;
   #isTorn = false;
@@ -57,27 +60,35 @@ export class Applier<Command, Result> {
     this.#onApplied = onApplied;
   }
 
-  /** The last entry the state machine finished. */
+  /** The index of the last entry that the state machine finished applying. */
   get appliedIndex(): Index {
     return this.#appliedIndex;
   }
 
-  /** An `apply` or `restore` has not settled, or failed: the state is that of no entry. */
+  /**
+   * True while an `apply` or `restore` is pending, and after one has failed. The state then corresponds to no
+   * log index.
+   */
   get midCommand(): boolean {
     return this.#midCommand || this.#isTorn;
   }
 
-  /** A `restore` came to no good end: whatever the applied index says, the state has to be restored again. */
+  /**
+   * True if a `restore` started and has not completed. The state must be restored again, regardless of
+   * `appliedIndex`.
+   */
   get isTorn(): boolean {
     return this.#isTorn;
   }
 
-  /** Settles when no `apply` or `restore` of the user's is under way, or nobody cares any more. */
+  /**
+   * Resolves once no call to the user's `apply` or `restore` is in progress, or once the applier is stopped.
+   */
   async idle(): Promise<void> {
     await Promise.race([this.#running, this.#whenStopped]);
   }
 
-  /** The state stays as it is until this settles, or the node stops. */
+  /** Pauses applying until the given promise settles or the node stops. */
   holdUntil(looked: PromiseLike<unknown>): void {
     const release = (): void => {
       if (this.#held === held) this.#held = null;
@@ -86,15 +97,17 @@ export class Applier<Command, Result> {
     this.#held = held;
   }
 
-  /** Nothing more is applied after the entry under way. */
+  /** Stops applying. The entry in progress, if any, is the last one applied. */
   stop(): void {
     this.#stopped = true;
     this.#onStopped();
   }
 
   /**
-   * Applies consecutive entries, the first being `appliedIndex + 1`; synchronously as long as the state machine is, and
-   * not slow. @throws StateMachineFailed, thrown or as a rejection; the failed entry is not applied.
+   * Applies consecutive entries, starting at `appliedIndex + 1`. Runs synchronously, and returns a promise
+   * only if the state machine is asynchronous, applying is paused, or the time slice runs out.
+   *
+   * @throws StateMachineFailed, synchronously or as a rejection. The failed entry does not count as applied.
    */
   apply(entries: readonly Entry[]): void | Promise<void> {
     const outcome = this.#applyFrom(entries, 0);
@@ -104,7 +117,7 @@ export class Applier<Command, Result> {
     return outcome;
   }
 
-  /** The same, after whatever else this turn has begun. */
+  /** Like `apply`, but starts at the end of the current event-loop turn, after the work already scheduled. */
   applySoon(entries: readonly Entry[]): Promise<void> {
     const outcome = this.#goOn(entries, 0);
     this.#running = outcome.catch(() => {});
@@ -112,10 +125,12 @@ export class Applier<Command, Result> {
   }
 
   /**
-   * Replaces the state by that of a snapshot, which is ahead of it unless it is torn; only while nothing is
-   * being applied.
+   * Replaces the state with the content of a snapshot. The snapshot must be ahead of the current state,
+   * unless an earlier restore was left incomplete (`isTorn`). Must not be called while entries are being
+   * applied.
    *
-   * @throws StateMachineFailed; or what the storage failed with, and then it is to be restored again.
+   * @throws StateMachineFailed if the state machine fails. Rethrows the storage's error if the snapshot
+   *   cannot be read; the state must then be restored again.
    */
   restore(meta: SnapshotMeta, content: SnapshotContent): Promise<void> {
     const outcome = this.#restore(meta, content);
@@ -127,15 +142,15 @@ export class Applier<Command, Result> {
     const { index, term } = meta;
     if (this.#stateMachine.restore === undefined) {
       throw new StateMachineFailed(
-        `the state machine has no restore(), and entries up to ${index} are in a snapshot only. ` +
-          'This replica stops here; restart it with a state machine that can restore one.',
+        `the state machine has no restore(), but entries up to ${index} are available only in a snapshot. ` +
+          'This replica has stopped; restart it with a state machine that implements restore().',
       );
     }
     this.#midCommand = true;
     this.#isTorn = true;
     let adoptSessions: (() => void) | undefined;
     try {
-      // One that never settles must not keep the node from closing.
+      // A `restore` that never settles must not prevent the node from closing.
       const stopped = this.#whenStopped.then(() => undefined);
       adoptSessions = await Promise.race([this.#restoreFrom(content), stopped]);
     } catch (cause) {
@@ -144,7 +159,7 @@ export class Applier<Command, Result> {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new StateMachineFailed(
         `the state machine failed to restore the snapshot of entry ${index} (term ${term}): ${why}. ` +
-          'This replica stops here; restart it with a state machine that can restore this snapshot.',
+          'This replica has stopped; restart it with a state machine that can restore this snapshot.',
         { cause },
       );
     } finally {
@@ -158,7 +173,11 @@ export class Applier<Command, Result> {
     this.#pending.onRestored({ index, term });
   }
 
-  /** @returns what puts the restored table of sessions in force. */
+  /**
+   * Reads the session table from the snapshot, then passes the remaining chunks to the state machine.
+   *
+   * @returns a function that installs the restored session table.
+   */
   async #restoreFrom(content: SnapshotContent): Promise<() => void> {
     const reader = new ChunkReader(content.chunks());
     const adoptSessions = await this.#sessions.read(reader, content);
@@ -166,14 +185,21 @@ export class Applier<Command, Result> {
     return adoptSessions;
   }
 
-  /** @param beganAt - of this turn: promises that settle at once leave it to nobody else. */
+  /**
+   * Applies the entries from position `start` onwards.
+   *
+   * @param beganAt - When the current time slice began. It carries over across asynchronous commands, because
+   *   promises that resolve immediately do not yield to the event loop.
+   */
   #applyFrom(entries: readonly Entry[], start: number, beganAt = this.#clock.now()): void | Promise<void> {
     for (let position = start; position < entries.length; position += 1) {
       const entry = entries[position];
       if (entry === undefined || this.#stopped) break;
       if (this.#held !== null) return this.#afterHold(this.#held, entries, position);
       if (entry.index !== this.#appliedIndex + 1) {
-        throw new Error(`entry ${entry.index} was to be applied after entry ${this.#appliedIndex}`);
+        throw new Error(
+          `entry ${entry.index} is out of order: the last applied entry is ${this.#appliedIndex}`,
+        );
       }
       const outcome = this.#call(entry);
       if (isPromiseLike(outcome)) return this.#afterCommand(outcome, { entries, position, entry, beganAt });
@@ -183,7 +209,10 @@ export class Applier<Command, Result> {
     }
   }
 
-  /** Apart from the loop, as is the next: a function that is written within it costs each of its rounds memory, made or not. */
+  /**
+   * This method and the next are kept outside the loop in `#applyFrom`. A closure written inside the loop
+   * would allocate memory on every iteration, even on those that never create the closure.
+   */
   #afterHold(held: Promise<void>, entries: readonly Entry[], position: number): Promise<void> {
     return held.then(() => this.#applyFrom(entries, position));
   }
@@ -210,7 +239,10 @@ export class Applier<Command, Result> {
     );
   }
 
-  /** After whatever waits for its turn: heartbeats do, and a leader that sends none is replaced. */
+  /**
+   * Continues applying at the end of the event-loop turn, so that heartbeats can be sent first. A leader that
+   * sends no heartbeats is replaced.
+   */
   #goOn(entries: readonly Entry[], position: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#clock.endOfTurn(() => {
@@ -251,15 +283,18 @@ export class Applier<Command, Result> {
   }
 }
 
-/** Commands are applied for so long at a time: a small part of the interval of heartbeats, and far more than a turn costs. */
+/**
+ * How long commands are applied before yielding to the event loop. This is a small fraction of the heartbeat
+ * interval, and far more than the cost of yielding.
+ */
 const TURN_MS = 10;
 
 function applyFailed(entry: Entry, cause: unknown): StateMachineFailed {
   const why = cause instanceof Error ? cause.message : String(cause);
   return new StateMachineFailed(
     `the state machine failed on entry ${entry.index} (term ${entry.term}): ${why}. ` +
-      'This replica stops here, as every other does that comes to this entry. Mend apply(), or the codec, and restart ' +
-      'them: it is applied again then. To refuse a command, let apply() throw a CommandRefused.',
+      'This replica has stopped, as will every replica that reaches this entry. Fix apply() or the codec and restart ' +
+      'the replicas; the entry is then applied again. To refuse a command, throw a CommandRefused from apply().',
     { cause },
   );
 }

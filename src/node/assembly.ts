@@ -25,12 +25,12 @@ import { withSnapshotHead } from './sessions/snapshot-head.ts';
 import { snapshotPolicy } from './snapshots/snapshot-policy.ts';
 import { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 
-/** How long a request waits unless told otherwise; milliseconds. */
+/** The default request timeout, in milliseconds. */
 export const REQUEST_TIMEOUT_MS = 10_000;
-/** Proposals under way, and as many reads, unless told otherwise. */
+/** The default limit on pending proposals. The same limit applies separately to pending reads. */
 export const PENDING_REQUESTS_MAX = 65_536;
 
-/** What a RaftNode is made of. */
+/** The components of a `RaftNode`. */
 export interface NodeParts<Command, Result, Query, Answer> {
   readonly clock: Clock;
   readonly instruments: Instruments;
@@ -44,14 +44,14 @@ export interface NodeParts<Command, Result, Query, Answer> {
   readonly replica: Replica;
 }
 
-/** What the parts need of the node itself. */
+/** Callbacks from the components into the `RaftNode` that owns them. */
 export interface NodeFace {
   emit<Name extends keyof RaftNodeEvents>(name: Name, ...args: RaftNodeEvents[Name]): void;
-  /** @throws Closed */
+  /** @throws Closed if the node is closing or has stopped. */
   refuseProposalsWhenStopped(): void;
 }
 
-/** Makes all parts of a node and ties them together; nothing runs yet. */
+/** Creates all components of a node and wires them together, without starting any of them. */
 export function assemble<Command, Result, Query, Answer>(
   options: RaftNodeOptions<Command, Result, Query, Answer>,
   raft: RaftOptions,
@@ -98,7 +98,8 @@ export function assemble<Command, Result, Query, Answer>(
     limits: resolveSessionLimits(options),
     resultCodec,
     loosely: options.resultCodec === undefined ? packedLoosely : null,
-    // A codec of the user's may hand out the bytes themselves, and who has them may give all their buffer away.
+    // A custom codec may expose the encoded bytes to user code, which may transfer the underlying
+    // ArrayBuffer. So commands share buffers only with the default codec.
     memory: options.codec === undefined ? logMemory() : Buffer.alloc,
     notKept: (index, error) => face.emit('result-not-kept', { index, error }),
     encode: (command) => proposer.encode(command),
@@ -126,7 +127,8 @@ export function assemble<Command, Result, Query, Answer>(
       ? null
       : () => {
           const chunks = stateMachine.snapshot?.();
-          // Its types leave that out. Who knows when it looks at the state: until it has, no command changes that.
+          // The types do not allow `snapshot()` to return a promise, but it may. An async `snapshot()` can
+          // read the state at any time before it settles, so applying is paused until then.
           if (isPromiseLike(chunks)) applier.holdUntil(chunks);
           return withSnapshotHead(sessions.applied.table.content(), chunks);
         },

@@ -3,9 +3,9 @@ import type { Clock, TimerHandle } from '../doors/clock.ts';
 const unset: TimerHandle = { timer: null };
 
 /**
- * The clock of all that works during one boot. A listener may end the boot in the middle of whatever told it the event: what
- * goes on after that would set timers that nobody clears, and keep the process alive for ever. So once the boot has ended
- * none are set.
+ * The clock for all components that live for one boot (one opening of the storage). It ignores new timers
+ * once the boot has ended. An event listener can end the boot while the component that emitted the event is
+ * still running, and a timer set afterwards would never be cleared and would keep the process alive.
  */
 export class BootClock implements Clock {
   readonly #clock: Clock;
@@ -35,7 +35,9 @@ export class BootClock implements Clock {
     this.#clock.endOfTurn(callback);
   }
 
-  /** Whoever set a timer clears it. */
+  /**
+   * Ignores new timers from now on. Existing timers must still be cleared by the components that set them.
+   */
   end(): void {
     this.#ended = true;
   }

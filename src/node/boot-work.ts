@@ -13,7 +13,10 @@ import { SnapshotReceiver } from './snapshots/snapshot-receiver.ts';
 import type { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 import type { StallWatch } from './storage/stall-watch.ts';
 
-/** What the replica's loop does for the work of a boot. All of it is a no-op once the boot has ended. */
+/**
+ * Callbacks from the effect runner into the replica's event loop. Inputs and storage failures are ignored
+ * once the boot (the current opening of the storage) has ended.
+ */
 export interface BootActions {
   input(give: (now: number, core: Raft) => void): void;
   storageFailed(error: unknown): void;
@@ -23,14 +26,18 @@ export interface BootActions {
   isOver(): boolean;
 }
 
-/** Fewer entries are applied in about the time that another turn of the event loop takes. */
+/**
+ * The smallest batch worth deferring to the end of the event-loop turn. A smaller batch is applied in about
+ * the time that deferring it would cost.
+ */
 const WORTH_A_TURN = 16;
 
 type StorageEffect = Exclude<Effect, { readonly kind: 'send' | 'event' | 'read-granted' }>;
 
 /**
- * Does what a core wants done with the storage and the state machine, and tells it when it is done. Nothing
- * of one boot reaches the core of the next: completions of an old storage mean nothing to a new one.
+ * Executes the Raft core's storage and state machine effects, and reports their completion to the core. Each
+ * boot (one opening of the storage) has its own runner, so completions from an old storage instance never
+ * reach the next boot's core.
  */
 export class BootWork {
   readonly #boot: Boot;
@@ -72,13 +79,14 @@ export class BootWork {
       },
       storageFailed: (error) => this.#actions.storageFailed(error),
     });
-    // A crash between a snapshot and its floor must not keep the log until the next snapshot.
+    // Report the existing snapshot so that the log is compacted now. Otherwise a crash between storing a
+    // snapshot and compacting would retain the log until the next snapshot.
     const { snapshot } = core.state;
     if (snapshot === null) return;
     this.#actions.input((now) => core.snapshotTaken(now, snapshot, this.#taker.keepFrom(snapshot.index)));
   }
 
-  /** The boot has ended: what is under way is cut short. */
+  /** Cancels the work in progress. Called when the storage is closed or has failed. */
   end(): void {
     this.#taker.end();
     this.#watch.stop();
@@ -128,22 +136,26 @@ export class BootWork {
     const give = (entries: readonly Entry[] | null): void =>
       this.#actions.input((now, core) => core.loaded(now, loadId, entries));
     this.#boot.log.read({ from, to, bytesMax }).then(give, (error: unknown) => {
-      // Compacted since they were asked for: the core sends its snapshot instead.
+      // The entries were compacted after the core requested them. The core sends its snapshot instead.
       if (error instanceof EntriesGone) give(null);
       else this.#actions.storageFailed(error);
     });
   }
 
   /**
-   * A snapshot that cannot be read may have made place for a later one, and then that is sent instead. One that
-   * rotted is not sent: the state machine, which holds all that it held, makes another. A storage that failed as a
-   * whole shows it at its next write.
+   * Reads a snapshot chunk for the core to send, and passes null to the core if the read fails. There are
+   * three causes:
+   *
+   * - A newer snapshot has replaced this one. The core sends the newer one instead.
+   * - The snapshot is corrupt. It is not sent, and the state machine, which holds all of its data, takes a
+   *   new one.
+   * - The entire storage has failed. The next write detects this.
    */
   #loadSnapshot({ loadId, snapshot, offset, length }: LoadSnapshotEffect): void {
     const give = (bytes: Uint8Array | null): void =>
       this.#actions.input((now, core) => core.snapshotLoaded(now, loadId, bytes));
     this.#boot.snapshots.read(snapshot, { offset, length }).then(
-      // What is shorter than asked is no part of that snapshot.
+      // A short read is not a valid chunk of this snapshot.
       (bytes) => give(bytes.length === Math.min(length, snapshot.size - offset) ? bytes : null),
       (error: unknown) => {
         if (this.#actions.isOver()) return;
@@ -155,7 +167,7 @@ export class BootWork {
 
   #onDamaged({ index, term }: SnapshotMeta, error: SnapshotDamaged): void {
     const { snapshot } = this.#boot.core.state;
-    // A newer one is there, and is sent from now on.
+    // A newer snapshot exists and is sent from now on, so the damaged one needs no replacement.
     if (snapshot === null || snapshot.index > index) return;
     const { isNews, isPossible } = this.#taker.replace();
     if (isNews) this.#actions.emit('snapshot-damaged', { index, term, error, isReplaced: isPossible });
@@ -167,7 +179,8 @@ export class BootWork {
       this.#applyFromStorage(from, to);
       return;
     }
-    // A follower hears of a commit with the next entries, and its leader waits for their write: the disk begins first.
+    // A follower learns of a commit together with the next entries, and the leader is waiting for those to be
+    // written. Start the disk write before applying.
     const { role, writes } = this.#boot.core.state;
     const writesFirst = role !== 'leader' && writes.length > 0 && cached.length >= WORTH_A_TURN;
     const outcome = writesFirst ? this.#applier.applySoon(cached) : this.#applier.apply(cached);
@@ -195,7 +208,7 @@ export class BootWork {
         this.#actions.storageFailed(error);
         return;
       }
-      // A storage that failed meanwhile has, or will get, a new core that asks for the rest itself.
+      // If the storage failed in the meantime, the next boot's core requests the remaining entries itself.
       if (this.#actions.isOver()) return;
       this.#watch.applyBegun();
       try {
@@ -222,13 +235,14 @@ export class BootWork {
     try {
       await this.#applier.restore(snapshot, content);
     } catch (error) {
-      // A disk that does not give it now is opened anew, and the state machine restored from what is there: a snapshot that
-      // is damaged is passed over then, and what it held is a hole (docs/decisions/0010).
+      // If the snapshot could not be read, reopen the storage and restore the state machine from what it
+      // holds. Reopening skips a damaged snapshot and treats the entries that it covered as a hole
+      // (docs/decisions/0010).
       if (content.failure !== null) this.#actions.storageFailed(error);
       else this.#actions.stop(error);
       return;
     }
-    // A stopped node does not come that far.
+    // The restore is left incomplete if the node stopped in the meantime.
     if (this.#applier.appliedIndex < snapshot.index) return;
     this.#onRestored(snapshot);
     this.#actions.input((now) => core.restored(now, snapshot.index));
@@ -259,7 +273,7 @@ export class BootWork {
 
 function requestOf(effect: WriteEffect): WriteRequest {
   const { writeId, hardState, cutFrom, floor, entries } = effect;
-  // Nearly all; V8 takes long to copy an object without one of its fields.
+  // Fast path for nearly all writes. V8 is slow at copying an object while omitting a field.
   if (hardState === undefined && cutFrom === undefined && floor === undefined) return { writeId, entries };
   const { kind: _, ...request } = effect;
   return request;

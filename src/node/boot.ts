@@ -23,14 +23,20 @@ import { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { refuseHostedLog } from './storage/hosted-log.ts';
 import { type OthersSettings, openStorage } from './storage/lost-storage.ts';
 
-/** One opening of the storage and the core that stands on it; `self.boot` is its number. A failed write ends both. */
+/**
+ * One opening of the storage, and the Raft core built on it. `self.boot` is the boot number. A failed write
+ * ends the boot and discards both.
+ */
 export interface Boot {
   readonly self: ReplicaId;
   readonly instance: StorageInstance;
   readonly log: LogStorage;
   readonly snapshots: SnapshotStorage;
   readonly core: Raft;
-  /** From which the state machine was restored at this opening; null when it held as much or more. */
+  /**
+   * The snapshot from which the state machine was restored when the storage was opened. Null if no restore
+   * was needed.
+   */
   readonly restoredFrom: SnapshotMeta | null;
 }
 
@@ -39,19 +45,24 @@ export interface BootSettings extends OthersSettings {
   readonly raft: RaftOptions;
   readonly clock: Clock;
   readonly random: Random;
-  /** What the storage says of its space. */
+  /** Called when the storage reports its free disk space. */
   readonly onSpace?: (space: StorageSpace) => void;
 }
 
 /**
- * Opens the storage, brings the state machine at least up to the latest snapshot, and begins a core there. A
- * reopened storage finds a running state machine, which is left alone unless the snapshot is ahead of it, or a
- * part of another snapshot is in it: then any snapshot will do, and the log has what follows.
+ * Opens the storage, brings the state machine up to at least the latest snapshot, and creates a Raft core.
  *
- * @param forget - the incarnation that the cluster does not take for a member any more, if there is one: the
- *   storage is emptied of it, and what follows is another server.
- * @throws whatever the storage refuses with, StateMachineFailed, or Retired when the incarnation that is forgotten, or
- *   was put aside, lives on in the state machine, which cannot be emptied; nothing is left open then.
+ * When the storage is reopened, the state machine is already running. It is restored only if the snapshot is
+ * ahead of it, or if an earlier restore was left incomplete. In the latter case any snapshot will do, because
+ * the log holds the entries after it.
+ *
+ * If this function throws, the storage is left closed.
+ *
+ * @param forget - An incarnation that the cluster no longer accepts as a member, or null. That incarnation's
+ *   data is wiped from the storage, and the replica continues as a new server.
+ * @throws Retired if the state machine, which cannot be wiped, still holds state from a wiped or quarantined
+ *   incarnation.
+ * @throws StateMachineFailed, or any error from opening the storage.
  */
 export async function openBoot(
   storage: Storage,
@@ -106,7 +117,10 @@ export async function openBoot(
   }
 }
 
-/** What it applied as the server that it was cannot be taken out of the state machine again. */
+/**
+ * Throws `Retired` if the storage was just quarantined and the state machine still holds state from the
+ * previous incarnation. Applied entries cannot be undone.
+ */
 function refuseOthersState(
   { id, putAside }: StorageIdentity,
   { lastIndex, floor }: RecoveredLog,
@@ -118,8 +132,10 @@ function refuseOthersState(
 }
 
 /**
- * A floor becomes durable only after its snapshot, which is dropped only for a later one. A storage that does not make
- * a hole of what a lost snapshot held (`OpenLogOptions`) has no log to begin with.
+ * Throws if the log begins after the end of the latest snapshot. This cannot happen on an intact storage: the
+ * floor (compaction point) becomes durable only after its snapshot, and a snapshot is deleted only when a
+ * later one replaces it. A storage that does not report a lost snapshot as a hole (see `OpenLogOptions`)
+ * leaves no usable log.
  */
 function refuseGap(
   { id, group }: Pick<BootSettings, 'id' | 'group'>,
@@ -130,12 +146,15 @@ function refuseGap(
   throw new StorageRefused(
     'damaged',
     `replica ${id}, group ${group}: the log begins after entry ${floorIndex}, but ` +
-      (snapshot === null ? 'there is no whole snapshot' : `the latest snapshot ends at ${snapshot.index}`) +
-      '. Keep a copy, then empty the directory: the replica comes back from the others.',
+      (snapshot === null ? 'there is no intact snapshot' : `the latest snapshot ends at ${snapshot.index}`) +
+      '. Keep a copy, then empty the directory; the replica will recover its data from the other replicas.',
   );
 }
 
-/** What a sole voter lost nobody else has, and to go on without it would be to forget what was acknowledged. */
+/**
+ * Throws if the log is damaged and this replica is the only voter. No other replica has the lost entries, and
+ * continuing without them would lose acknowledged writes.
+ */
 function refuseBeyondRepair(
   recovered: RecoveredLog,
   snapshot: SnapshotMeta | null,
@@ -145,7 +164,7 @@ function refuseBeyondRepair(
   const { damage } = recovered;
   if (damage === null) return;
   const { configurations, floor } = reconcile(recovered, snapshot);
-  // A log that lost its beginning holds what its storage knows of its end.
+  // If the log lost its beginning, use the configuration that the storage recorded for the end of the log.
   const { voters, outgoing } =
     damage.configuration ?? configurations.at(-1)?.configuration ?? floor.configuration ?? emptyConfiguration;
   const isAlone =
@@ -155,16 +174,16 @@ function refuseBeyondRepair(
   if (!isAlone) return;
   throw new StorageRefused(
     'damaged',
-    `${damage.report}. As far as its log can be read this replica is the only voter, so nobody else has what is ` +
-      'missing. The log was left as it is. Keep a copy, then restore the directory from where it is intact, make a new ' +
-      'cluster of a backup, or, if there are other voters by now, empty the directory: the replica comes back from them.',
+    `${damage.report}. According to the readable part of the log this replica is the only voter, so no other replica has the ` +
+      'missing entries. The log was left as it is. Keep a copy, then restore the directory from an intact copy, create a new ' +
+      'cluster from a backup, or, if the cluster now has other voters, empty the directory so that the replica recovers from them.',
   );
 }
 
 function tornForGood(): StateMachineFailed {
   return new StateMachineFailed(
-    'a part of a snapshot was restored before the storage failed, and there is no snapshot any more from which ' +
-      'to restore the state again. This replica stops here; restart it: a new state machine begins with the log.',
+    'the storage failed while a snapshot was partly restored, and no snapshot is left from which ' +
+      'to restore the state again. This replica has stopped; restart it so that a fresh state machine replays the log.',
   );
 }
 

@@ -1,15 +1,22 @@
 import type { Clock } from '../doors/clock.ts';
 
-/** The wall clock counts whole milliseconds, so as much is seen of two clocks that run alike. Beyond that they have parted. */
+/**
+ * The wall clock has a resolution of one millisecond, so two clocks that run at the same rate can appear to
+ * differ by this much. A larger difference counts as divergence.
+ */
 const ROUNDING_MS = 2;
 
 /**
- * Compares the two clocks of a machine: where they part, it slept, or somebody set one of them. It is asked before each
- * use of the time, as a machine may sleep between any two.
+ * Detects divergence between the wall clock and the monotonic clock, which means that the machine was
+ * suspended or a clock was set. It is checked before every use of the time, because the machine can be
+ * suspended between any two uses.
  */
 export class ClockWatch {
   readonly #clock: Clock;
-  /** wall - now: the least since that was told last, so that many short sleeps cannot pass for none. */
+  /**
+   * The baseline offset, `wall - now`: the smallest value seen since a forward jump was last reported. Small
+   * gains do not move the baseline, so many short suspensions add up and are detected.
+   */
   #wallAhead: number;
 
   constructor(clock: Clock) {
@@ -18,10 +25,10 @@ export class ClockWatch {
   }
 
   /**
-   * By how many milliseconds the wall clock went ahead since that was told last; less than 0 where it went back; 0 where the
-   * clocks run alike.
+   * Returns how many milliseconds the wall clock has gained on the monotonic clock since divergence was last
+   * reported. The result is negative if the wall clock moved backwards, and 0 if the clocks agree.
    *
-   * @param now - read just before.
+   * @param now - The monotonic time, read immediately before this call.
    */
   parted(now: number): number {
     const byMs = this.#clock.wall() - now - this.#wallAhead;

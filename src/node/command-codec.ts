@@ -8,26 +8,34 @@ import type { CommandCodec } from './state-machine.ts';
 import { unpackedBytes, ValuePacker } from './value-packer.ts';
 
 /**
- * The default codec: it gives back what it was given, or refuses it (ValueRefused). It takes text, numbers, bigints,
- * booleans, null and undefined; dates, buffers and typed arrays; regular expressions, as far as every replica's Node
- * knows them; the language's own errors, without their stack; and plain objects, arrays and sets of all that.
+ * Returns the default codec, which uses MessagePack. A value either decodes to an equal value, or `encode`
+ * throws `ValueRefused`.
+ *
+ * Supported values:
+ *
+ * - strings, numbers, bigints, booleans, null and undefined;
+ * - dates, buffers and typed arrays;
+ * - regular expressions whose syntax every supported Node version can parse;
+ * - built-in errors, without their stack;
+ * - plain objects, arrays and sets of these.
  */
 export function msgpackCodec<Command>(): CommandCodec<Command> {
   return codecWith(new ValuePacker());
 }
 
-/** The same for the commands of one log. */
+/** Returns the default codec for the commands of one log. Small encoded commands share buffers. */
 export function logCodec<Command>(): CommandCodec<Command> {
   return codecWith(new ValuePacker(logMemory()));
 }
 
 /**
- * Of a value that the default codec refuses, what the first release kept: plain data in its place, as far as msgpackr knows any.
+ * Encodes a value that the default codec refuses, as the first release did: lossily, with msgpackr
+ * substituting plain data where it can.
  *
- * @throws where there is none, or nobody could read it.
+ * @throws if the value is circular, or cannot be encoded or decoded even with loss.
  */
 export function packedLoosely(value: unknown): Uint8Array {
-  if (holdsItself(value)) throw new RangeError('it holds itself');
+  if (holdsItself(value)) throw new RangeError('the value contains a circular reference');
   const bytes = Uint8Array.prototype.slice.call(loose.pack(value));
   loose.unpack(bytes);
   return bytes;
@@ -36,8 +44,8 @@ export function packedLoosely(value: unknown): Uint8Array {
 const loose = new Packr({ useRecords: false, moreTypes: true, copyBuffers: true });
 
 function codecWith<Value>(packer: ValuePacker): CommandCodec<Value> {
-  // Buffers are copied: else what was unpacked shows the bytes themselves, which stay in the log or for a session's
-  // retries, and whoever changes what they were given would change those too.
+  // Copy buffers when decoding. Otherwise a decoded value would alias bytes that remain in the log or in a
+  // session's cached results, and a caller that modified the value would corrupt them.
   const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });
   return {
     encode: (value) => packer.pack(value),
@@ -45,7 +53,10 @@ function codecWith<Value>(packer: ValuePacker): CommandCodec<Value> {
   };
 }
 
-/** msgpackr prepares each buffer that is new to it, which takes longer than to unpack a small value. So those go through one. */
+/**
+ * Decodes small values through one reused scratch buffer. msgpackr does setup work for every buffer that it
+ * has not seen before, which takes longer than decoding a small value.
+ */
 function unpack(unpackr: Unpackr, bytes: Uint8Array): unknown {
   if (bytes.length > passage.length) return unpackr.unpack(bufferOf(bytes));
   passage.set(bytes);
@@ -54,9 +65,12 @@ function unpack(unpackr: Unpackr, bytes: Uint8Array): unknown {
 
 const passage = Buffer.alloc(4096);
 
-/** The same for bytes that somebody else sends. @throws RangeError from `decode` when they are no value of this codec's. */
+/**
+ * Returns the default codec for bytes received from another process. Its `decode` validates the bytes first,
+ * and throws a RangeError if they are not a value that this codec could have encoded.
+ */
 export function foreignMsgpackCodec<Value>(): CommandCodec<Value> {
-  // What it makes leaves soon, and may share its memory.
+  // The encoded bytes are sent and released quickly, so they can use Node's shared buffer pool.
   const codec = codecWith<Value>(new ValuePacker(Buffer.allocUnsafe));
   return {
     encode: codec.encode,
@@ -68,12 +82,17 @@ export function foreignMsgpackCodec<Value>(): CommandCodec<Value> {
 }
 
 /**
- * A codec of the user's, as a node uses it. What it encodes is checked, and copied, since it may be a part of something
- * that goes on changing. What it decodes is a Buffer on every replica, wherever the bytes come from: a leader has its own,
- * others what their transport or disk gave, and `bytes.toString()` is text for one and a list of numbers for another. Its memory is
- * nobody else's: what was read there may be changed, or handed to a worker, and the log stays as it is.
+ * Wraps a user-supplied codec for use by a node.
  *
- * @param option - the one it was given as.
+ * The result of `encode` is type-checked and copied, because it may be a view of memory that the user keeps
+ * modifying.
+ *
+ * `decode` always receives a `Buffer`. Otherwise the type would differ between the leader, which encoded the
+ * bytes, and replicas that read them from the transport or disk, and `bytes.toString()` would return text on
+ * one and a list of numbers on another. The buffer is a private copy, so user code can modify it or transfer
+ * it to a worker without affecting the log.
+ *
+ * @param option - The name of the option that supplied the codec, for error messages.
  */
 export function userCodec<Value>(
   option: 'codec' | 'resultCodec' | 'queryCodec' | 'answerCodec',
@@ -84,7 +103,9 @@ export function userCodec<Value>(
       const bytes: unknown = codec.encode(value);
       if (bytes instanceof Uint8Array) return new Uint8Array(bytes);
       const found = typeof bytes === 'string' ? 'a string' : shown(bytes);
-      throw new TypeError(`${option}.encode gave ${found}; it has to give bytes, as Buffer.from(text) does`);
+      throw new TypeError(
+        `${option}.encode returned ${found}; it must return bytes, such as Buffer.from(text)`,
+      );
     },
     decode: (bytes) => codec.decode(bufferOf(new Uint8Array(bytes))),
   };

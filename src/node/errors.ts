@@ -5,7 +5,11 @@ import type { Metadata } from '../raft/membership/configuration.ts';
 import type { MembershipRefusal } from '../raft/membership/membership-change.ts';
 import type { PutAside } from '../storage/contract.ts';
 
-/** Every error of a running node. `outcomeKnown` false means: the command may still be applied. */
+/**
+ * The base class of the errors that a node or client throws. `code` is a stable identifier, whereas the
+ * message may change between releases. If `outcomeKnown` is false, the operation may have taken effect, or
+ * may still do so.
+ */
 export abstract class KontikiError extends Error {
   abstract readonly code: string;
   abstract readonly outcomeKnown: boolean;
@@ -15,63 +19,70 @@ export abstract class KontikiError extends Error {
   }
 }
 
-/** Who leads, as the configuration has it. */
+/** The leader's id, address and metadata, as listed in the cluster configuration. */
 export interface LeaderAddress {
   readonly id: NodeId;
-  /** Of its transport. */
+  /** The address of the leader's transport, such as `10.0.0.1:7001`. */
   readonly address: string;
-  /** What that replica was given as `metadata`, such as where it serves HTTP; absent: nothing. */
+  /** The leader's `metadata` option, for example the URL of its HTTP server. Absent if it has none. */
   readonly metadata?: Metadata;
 }
 
-/** This replica does not lead. Nothing was proposed; try `leader`. */
+/** This replica is not the leader. Nothing was proposed, so it is safe to retry on `leader`. */
 export class NotLeader extends KontikiError {
   readonly code = 'KONTIKI_NOT_LEADER';
   readonly outcomeKnown = true;
-  /** null while none is known. */
+  /** The current leader, or null if no leader is known. */
   readonly leader: LeaderAddress | null;
   constructor(leader: LeaderAddress | null) {
     super(
       leader
-        ? `not the leader: ${leader.id} at ${leader.address} leads`
-        : 'not the leader, and none is known now: waitForLeader() waits for one',
+        ? `not the leader: the leader is ${leader.id} at ${leader.address}`
+        : 'not the leader, and no leader is known: use waitForLeader() to wait for one',
     );
     this.leader = leader;
   }
 }
 
-/** The command never entered the log, or an entry that excludes it is committed. It is safe to retry. */
+/**
+ * The command will never be applied: it was never appended to the log, or a conflicting entry was committed
+ * instead. It is safe to retry.
+ */
 export class ProposalDropped extends KontikiError {
   readonly code = 'KONTIKI_PROPOSAL_DROPPED';
   readonly outcomeKnown = true;
 }
 
 /**
- * The default codec does not take this value, because what comes out of a log would be another one, or nothing at all.
+ * The default codec cannot encode this value, because decoding would produce a different value or fail.
  * Nothing was proposed.
  */
 export class ValueRefused extends KontikiError {
   readonly code = 'KONTIKI_VALUE_REFUSED';
   readonly outcomeKnown = true;
-  /** Which part of the value, as a program says it: `.items[3].at`; empty for the whole. */
+  /** The path to the offending part of the value, such as `.items[3].at`. Empty if it is the value itself. */
   readonly part: string;
   constructor(part: string, what: string, instead: string) {
-    super(`value${part} ${what}, and would not come back as it is. ${instead}, or use a codec of your own`);
+    super(
+      `value${part} ${what}, and would not survive encoding and decoding. ${instead}, or use a custom codec`,
+    );
     this.part = part;
   }
 }
 
 /**
- * Thrown by a state machine in `apply`, it refuses that one command, on every replica alike, and the log goes on. Whoever
- * proposed it gets this error; a retry in a session gets one with the same message and details.
+ * Throw this error from the state machine's `apply` to refuse one command without stopping the replica. Every
+ * replica must refuse the command in the same way, and then continues with the next entry. The caller of
+ * `propose` receives this error; a retry within a session receives an error with the same message and
+ * details.
  *
- * Throw it before anything is changed, for nothing is taken back. Thrown by the `decode` of a codec, it has the entry
- * passed over.
+ * Throw it before changing any state, because nothing is rolled back. If a codec's `decode` throws it, the
+ * entry is skipped.
  */
 export class CommandRefused extends KontikiError {
   readonly code = 'KONTIKI_COMMAND_REFUSED';
   readonly outcomeKnown = true;
-  /** For the program that proposed it: whatever the state machine gave. */
+  /** Application-defined data that the state machine passes to the caller of `propose`. */
   readonly details: unknown;
   constructor(message: string, details?: unknown) {
     super(message);
@@ -79,23 +90,29 @@ export class CommandRefused extends KontikiError {
   }
 }
 
-/** The command may or may not be applied, now or later. */
+/**
+ * The operation may or may not have taken effect, and may still take effect later. Retrying a command outside
+ * a session can apply it twice.
+ */
 export class OutcomeUnknown extends KontikiError {
   readonly code = 'KONTIKI_OUTCOME_UNKNOWN';
   readonly outcomeKnown = false;
 }
 
-/** Which bound was met; docs/errors.md says what to do about each. */
+/** The limit that caused an `Overloaded` error. See docs/errors.md for how to handle each one. */
 export type OverloadReason =
   | ProposalBound
-  /** `pendingRequestsMax` requests of this process wait for their outcome. */
+  /** This process already has `pendingRequestsMax` pending requests. */
   | 'pending-requests'
-  /** More was proposed in one turn of the event loop than may be uncommitted at all. */
+  /** The commands queued in one event-loop turn exceed `raft.uncommittedBytesMax`. */
   | 'queued-bytes'
-  /** As many commands of this session are under way as its window holds. */
+  /** The session already has `sessionWindow` commands in flight. */
   | 'session-window';
 
-/** Too much is under way; nothing was proposed. Wait and retry; `reason` tells for what. */
+/**
+ * A limit on pending work was reached, and nothing was proposed. Wait, then retry. `reason` identifies the
+ * limit.
+ */
 export class Overloaded extends KontikiError {
   readonly code = 'KONTIKI_OVERLOADED';
   readonly outcomeKnown = true;
@@ -109,20 +126,25 @@ export class Overloaded extends KontikiError {
 const notApplied = (isOnlyAttempt: boolean): string =>
   isOnlyAttempt
     ? 'the command was not applied'
-    : 'the command was not applied by this attempt, and an earlier one may have been';
+    : 'the command was not applied by this attempt, but an earlier attempt may have applied it';
 
 /**
- * A command of a session that will never be applied by this attempt, because the cluster does not know the
- * session, or the sequence, any more. `outcomeKnown` false: whether an earlier attempt was applied is not known.
- * For `result-dropped` it is false too, lest the command is given again: it was applied, and its result is lost.
- * Nothing of it is applied later either.
+ * The cluster no longer knows the command's session or sequence number, so this attempt was not applied and
+ * never will be.
+ *
+ * `outcomeKnown` is false if an earlier attempt may have been applied. It is also false for the reason
+ * `result-dropped`, where the command was applied but its result is lost, so that callers do not propose the
+ * command again.
  */
 export class SessionExpired extends KontikiError {
   readonly code = 'KONTIKI_SESSION_EXPIRED';
   readonly outcomeKnown: boolean;
   /**
-   * `session-gone`: expired, evicted, closed, or never opened. `acknowledged`: the sequence was answered or given
-   * up before. `result-dropped`: it was applied, and its result had to make place.
+   * Why the attempt was refused:
+   *
+   * - `session-gone`: the session expired, was evicted or closed, or was never opened.
+   * - `acknowledged`: the client already received the result for this sequence number, or abandoned it.
+   * - `result-dropped`: the command was applied, but its result was evicted or could not be stored.
    */
   readonly reason: 'session-gone' | 'acknowledged' | 'result-dropped';
   constructor(reason: SessionExpired['reason'], why: string, isOnlyAttempt: boolean) {
@@ -134,8 +156,9 @@ export class SessionExpired extends KontikiError {
 }
 
 /**
- * What no correct client sends in a session. `other-command`: another command was applied under this sequence, so two
- * clients hold the session. See SessionExpired.
+ * A session command broke the session protocol, which a correct client never does, and this attempt was not
+ * applied. The reason `other-command` means that a different command was already applied with this sequence
+ * number, so two clients are sharing the session. See also `SessionExpired`.
  */
 export class SessionRefused extends KontikiError {
   readonly code = 'KONTIKI_SESSION_REFUSED';
@@ -148,35 +171,42 @@ export class SessionRefused extends KontikiError {
   }
 }
 
-/** A read did not finish in time, or was aborted. Nothing was changed. */
+/**
+ * A read, or a wait such as `waitForLeader`, timed out, was aborted, or could not be served. No state was
+ * changed.
+ */
 export class ReadFailed extends KontikiError {
   readonly code = 'KONTIKI_READ_FAILED';
   readonly outcomeKnown = true;
 }
 
-/** A local read asked for a bound on staleness that cannot be proven. Ask for another consistency, or try again. */
+/**
+ * A local read set `maxStalenessMs`, and the replica cannot prove that its state is that fresh. Retry, or use
+ * another consistency level.
+ */
 export class TooStale extends KontikiError {
   readonly code = 'KONTIKI_TOO_STALE';
   readonly outcomeKnown = true;
-  /** By how much the state may lag; null: nothing is known. Milliseconds. */
+  /** The proven upper bound on the replica's staleness in milliseconds, or null if no bound is known. */
   readonly provenMs: number | null;
   constructor(maxStalenessMs: number, provenMs: number | null) {
     super(
-      `this replica's state is not proven to lag by at most ${maxStalenessMs} ms: ` +
-        (provenMs === null ? 'nothing is known of it at present' : `it may lag by ${provenMs} ms`),
+      `cannot prove that this replica's state is at most ${maxStalenessMs} ms stale: ` +
+        (provenMs === null ? 'its staleness is currently unknown' : `it may be up to ${provenMs} ms stale`),
     );
     this.provenMs = provenMs;
   }
 }
 
 /**
- * Leadership was not handed over as asked. `reason` tells why; only after `gave-up`, when it was begun, and
- * `timed-out` it may still happen: a TimeoutNow that left is heeded however late it comes.
+ * A leadership transfer did not complete as requested; `reason` gives the cause. The transfer may still
+ * happen only if the reason is `timed-out`, or `gave-up` after the transfer had started, because the target
+ * acts on a TimeoutNow message however late it arrives. `outcomeKnown` is false in those cases.
  */
 export class TransferFailed extends KontikiError {
   readonly code = 'KONTIKI_TRANSFER_FAILED';
   readonly reason: TransferRefusal | 'timed-out' | 'not-a-voter-any-more' | 'another-leads' | 'gave-up';
-  /** Who leads, as far as this replica knows; null when none is known. */
+  /** The leader as known to this replica, or null if no leader is known. */
   readonly leader: LeaderAddress | null;
   readonly outcomeKnown: boolean;
   constructor(
@@ -185,11 +215,11 @@ export class TransferFailed extends KontikiError {
     options: {
       readonly leader?: TransferFailed['leader'];
       readonly cause?: unknown;
-      /** Default: true. */
+      /** Whether the transfer had started. Default: true. */
       readonly isBegun?: boolean;
     } = {},
   ) {
-    super(`leadership is not handed over: ${why}`, { cause: options.cause });
+    super(`leadership transfer failed: ${why}`, { cause: options.cause });
     this.reason = reason;
     this.leader = options.leader ?? null;
     const mayHappen = reason === 'timed-out' || (reason === 'gave-up' && options.isBegun !== false);
@@ -197,22 +227,22 @@ export class TransferFailed extends KontikiError {
   }
 }
 
-/** The only voter was asked to step down: there is nobody else to lead. */
+/** `stepDown` was called on the only voter, so no other replica could become leader. */
 export class StepDownRefused extends KontikiError {
   readonly code = 'KONTIKI_STEP_DOWN_REFUSED';
   readonly outcomeKnown = true;
   constructor() {
-    super('the only voter cannot step down: there is nobody else to lead');
+    super('the only voter cannot step down: no other replica could become leader');
   }
 }
 
-/** No backup came of it; what was given so far is none. Nothing was changed. */
+/** A backup could not be completed. Discard any chunks already received. No state was changed. */
 export class BackupFailed extends KontikiError {
   readonly code = 'KONTIKI_BACKUP_FAILED';
   readonly outcomeKnown = true;
 }
 
-/** The node, or the client, is closed, or was stopped by the error in `cause`. Nothing was proposed. */
+/** The node or client is closed, or the node was stopped by the error in `cause`. Nothing was proposed. */
 export class Closed extends KontikiError {
   readonly code = 'KONTIKI_CLOSED';
   readonly outcomeKnown = true;
@@ -222,7 +252,7 @@ export class Closed extends KontikiError {
   }
 }
 
-/** The options given to `open` are wrong; `mistakes` lists all of them. */
+/** The options or arguments of a call are invalid. `problems` lists every validation problem. */
 export class InvalidOptions extends KontikiError {
   readonly code = 'KONTIKI_INVALID_OPTIONS';
   readonly outcomeKnown = true;
@@ -233,13 +263,22 @@ export class InvalidOptions extends KontikiError {
   }
 }
 
-/** A change of the membership that was not begun; nothing was appended. `reason` tells why. */
+/**
+ * A membership change was refused before it started, and nothing was appended to the log. `reason` gives the
+ * cause.
+ */
 export class MembershipRefused extends KontikiError {
   readonly code = 'KONTIKI_MEMBERSHIP_REFUSED';
   readonly outcomeKnown = true;
-  /** `newcomer-not-heard`: somebody to be added did not ask to join while the call waited. */
+  /**
+   * Why the change was refused. `newcomer-not-heard` means that a server to be added did not ask to join
+   * while the call was waiting.
+   */
   readonly reason: MembershipRefusal | 'newcomer-not-heard';
-  /** Whom to ask instead of a replica that does not lead; null when it leads, or none is known. */
+  /**
+   * The leader to retry on, if this replica is not the leader. Null if no leader is known, or if the refusal
+   * does not name one.
+   */
   readonly leader: LeaderAddress | null;
   constructor(
     reason: MembershipRefused['reason'],
@@ -248,58 +287,61 @@ export class MembershipRefused extends KontikiError {
   ) {
     const { leader = null, cause } = options;
     const whom =
-      reason === 'not-leader' && leader !== null ? `; ${leader.id} at ${leader.address} leads` : '';
-    super(`the membership is not changed: ${why}${whom}`, { cause });
+      reason === 'not-leader' && leader !== null ? `; the leader is ${leader.id} at ${leader.address}` : '';
+    super(`membership change refused: ${why}${whom}`, { cause });
     this.reason = reason;
     this.leader = leader;
   }
 }
 
-/** A change of the membership was given up, and the voters are as they were before it. */
+/** A membership change was aborted. The set of voters is the same as before the change. */
 export class MembershipAborted extends KontikiError {
   readonly code = 'KONTIKI_MEMBERSHIP_ABORTED';
   readonly outcomeKnown = true;
 }
 
-/** The cluster's configuration does not list this replica any more. It stopped; its work is done. */
+/** This replica was removed from the cluster configuration and has stopped. This is not a failure. */
 export class Removed extends KontikiError {
   readonly code = 'KONTIKI_REMOVED';
   readonly outcomeKnown = true;
   constructor() {
-    super('the cluster does not list this replica any more; its process and its directory may go');
+    super('this replica was removed from the cluster; its process can be stopped and its directory deleted');
   }
 }
 
-/** The cluster never admits this replica's incarnation again: it was replaced, or its disk went back. */
+/**
+ * The cluster will never again admit this incarnation of the replica (the identity created with its storage).
+ * The incarnation was replaced, or its storage was rolled back or quarantined.
+ */
 export class Retired extends KontikiError {
   readonly code = 'KONTIKI_RETIRED';
   readonly outcomeKnown = true;
 
   static replaced({ id, incarnation }: MemberId): Retired {
     return new Retired(
-      `incarnation ${incarnation} of ${id} was replaced, and never comes back; ` +
-        'empty its directory and restart it to have it let in as a new member, or take it away',
+      `incarnation ${incarnation} of ${id} was replaced and cannot rejoin; ` +
+        'empty its directory and restart it to join as a new member, or decommission it',
     );
   }
 
   static wentBack({ id, incarnation }: MemberId): Retired {
     return new Retired(
       `incarnation ${incarnation} of ${id} was copied or rolled back, so its storage was emptied; ` +
-        'restart the process, with a fresh state machine, and it asks to be let in as a new member',
+        'restart the process with a fresh state machine, and it will ask to join as a new member',
     );
   }
 
   static putAside(id: NodeId, { directory, why }: PutAside): Retired {
     return new Retired(
-      `the storage of ${id} was put aside in ${directory}, since its promises are lost (${why}); ` +
-        'restart the process, with a fresh state machine, and it asks to be let in as a new member',
+      `the storage of ${id} was quarantined in ${directory} because its record of votes and acknowledgements is lost (${why}); ` +
+        'restart the process with a fresh state machine, and it will ask to join as a new member',
     );
   }
 }
 
 /**
- * The user's state machine threw or rejected, with anything but a CommandRefused, or cannot do what is needed. The replica
- * stops, as every other does that comes to the same entry.
+ * The state machine threw or rejected with an error other than `CommandRefused`, or lacks a required method
+ * such as `restore`. The replica stops, as does every other replica that fails on the same entry.
  */
 export class StateMachineFailed extends KontikiError {
   readonly code = 'KONTIKI_STATE_MACHINE_FAILED';

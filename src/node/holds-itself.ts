@@ -1,8 +1,8 @@
 import { types } from 'node:util';
 
 /**
- * Whether a value, or any part of it, is a part of itself. It looks at each object once. Whoever packs such a value finds out
- * only by how deep it goes, and has packed all that lies on the way thousands of times by then.
+ * Returns whether a value contains a circular reference, visiting each object once. An encoder would detect a
+ * cycle only by reaching its depth limit, after encoding everything along the cycle thousands of times.
  */
 export function holdsItself(value: unknown): boolean {
   const begun = new Set<unknown>();
@@ -16,7 +16,7 @@ export function holdsItself(value: unknown): boolean {
     }
     const part = step.parts.pop();
     if (typeof part !== 'object' || part === null || done.has(part)) continue;
-    // Getters can make new objects without end.
+    // The depth limit catches getters that create new objects endlessly.
     if (begun.has(part) || path.length > ENDLESS_DEPTH) return true;
     begun.add(part);
     path.push({ holder: part, parts: partsOf(part) });
@@ -24,14 +24,17 @@ export function holdsItself(value: unknown): boolean {
   return false;
 }
 
-/** No stack would do for packing it. */
+/** Nesting deeper than this is treated as circular, because encoding it would overflow any stack. */
 const ENDLESS_DEPTH = 100_000;
 
-/** Those that would be packed. Who has a `toJSON` chooses them itself, often to leave out the way back. */
+/**
+ * Returns the child values that an encoder would visit. An object with `toJSON` has none here, because it
+ * selects its own data, often to omit a back reference.
+ */
 function partsOf(value: object): unknown[] {
   if (ArrayBuffer.isView(value) || typeof (value as { toJSON?: unknown }).toJSON === 'function') return [];
   if (types.isMap(value)) return [...value.keys(), ...value.values()];
-  // Without its holes, which may be billions.
+  // `Object.entries` skips the holes of a sparse array, which can number in the billions.
   if (Array.isArray(value))
     return Object.entries(value).flatMap(([key, part]) => (/^\d+$/.test(key) ? [part] : []));
   if (types.isSet(value)) return [...value];

@@ -2,8 +2,9 @@ import { Buffer } from 'node:buffer';
 import type { TakeMemory } from '../transport/byte-writer.ts';
 
 /**
- * Memory for the commands of a log. They are let go in the order in which they came, so small ones may share a buffer: one of its own
- * costs a command more than its bytes do, when it is made and each time that garbage is collected.
+ * Returns an allocator for the commands of a log. Commands are released in the order in which they were
+ * allocated, so small ones can share a buffer. A separate buffer per command would cost more than the bytes
+ * themselves, both at allocation and in every garbage collection.
  */
 export function logMemory(): TakeMemory {
   let shared = new ArrayBuffer(0);
@@ -19,6 +20,6 @@ export function logMemory(): TakeMemory {
   };
 }
 
-/** Also what a log of few commands may hold on to for the last one of them. */
+/** The size of a shared buffer. This is also the most memory that a single small command can keep alive. */
 const SHARED_BYTES = 16 * 1024;
 const SMALL_BYTES_MAX = 1024;

@@ -1,7 +1,7 @@
 import type { BootstrapMember } from '../raft/message.ts';
 import { isOptions, shown } from '../raft/option-mistakes.ts';
 
-/** Checks that nodes and their clients share. Each gives one sentence for each mistake. */
+/** Option validators shared by nodes and clients. Each returns one message per problem. */
 
 const ID = /^[A-Za-z0-9._-]{1,64}$/;
 
@@ -25,12 +25,12 @@ export function memberMistakes(
       mistakes.push(`${at}: expected { id, address }, found ${shown(member)}`);
       continue;
     }
-    if (!isId(member.id)) mistakes.push(`${at}.id: ${shown(member.id)} is no id`);
+    if (!isId(member.id)) mistakes.push(`${at}.id: ${shown(member.id)} is not a valid id`);
     else if (ids.has(member.id)) mistakes.push(`${at}.id: ${shown(member.id)} is listed twice`);
     ids.add(member.id);
     if (typeof member.address !== 'string' || member.address === '') {
       mistakes.push(
-        `${at}.address: expected where its transport can be reached, found ${shown(member.address)}`,
+        `${at}.address: expected the address of the member's transport, found ${shown(member.address)}`,
       );
     }
   }
@@ -46,7 +46,7 @@ export function lacking(name: string, value: unknown, methods: readonly string[]
 export function notPositive(name: string, value: unknown): string[] {
   return Number.isSafeInteger(value) && Number(value) > 0
     ? []
-    : [`${name}: ${shown(value)} is no positive integer`];
+    : [`${name}: ${shown(value)} is not a positive integer`];
 }
 
 export function isId(value: unknown): boolean {

@@ -16,94 +16,136 @@ import { type SessionSettings, sessionMistakes } from './sessions/session-limits
 import type { SnapshotPolicy } from './snapshots/snapshot-policy.ts';
 import type { CommandCodec, StateMachine } from './state-machine.ts';
 
-/** What `RaftNode.open` takes. */
+/** The options of `RaftNode.open`. */
 export interface RaftNodeOptions<Command, Result, Query, Answer> extends SessionSettings {
-  /** This server's name: 1 to 64 characters of `A-Z a-z 0-9 . _ -`. */
+  /** The id of this server, unique within the cluster: 1 to 64 characters from `A-Z a-z 0-9 . _ -`. */
   readonly id: NodeId;
+  /** The storage for the log and snapshots, such as `fileStorage({ directory })`. The node opens and closes it. */
   readonly storage: Storage;
+  /** The transport to the other replicas, such as `tcpTransport({ listen })`. The node opens and closes it. */
   readonly transport: Transport;
+  /** The state machine to replicate. Pass a fresh instance: the node rebuilds its state from the storage. */
   readonly stateMachine: StateMachine<Command, Result, Query, Answer>;
   /**
-   * The first members of a new cluster, the same list in the same order on every one of them, this one
-   * included. While the storage is empty they found it, unless a cluster knows them already: a replica whose disk
-   * was emptied asks to be let in again. Ever after the list only says where they may be found. Whoever founded a
-   * cluster alone is given `join` instead once others have joined; see docs/identity.md. Of each member only `id` and
-   * `address` are read: every replica gives its own `metadata`.
+   * The initial members of a new cluster, including this replica. Pass the same list, in the same order, to
+   * every member. Only `id` and `address` are read from each member; every replica supplies its own
+   * `metadata`.
+   *
+   * The members bootstrap a cluster only while their storage is empty and no existing cluster lists them. A
+   * replica whose disk was wiped asks to rejoin instead. After bootstrap, the list is used only to find the
+   * other members.
+   *
+   * If a replica bootstrapped a cluster alone, switch it to `join` once others have joined; see
+   * docs/identity.md.
    */
   readonly bootstrap?: { readonly members: readonly BootstrapMember[] } | undefined;
   /**
-   * Instead of `bootstrap`: members of a cluster that is there already, one at least, to ask to be let in. Such
-   * a replica never founds one. Who is let in as what is said by `changeMembership` on the leader.
+   * Joins an existing cluster; mutually exclusive with `bootstrap`. `seeds` lists at least one other member
+   * to send the join request to. A replica with this option never bootstraps a cluster. Call
+   * `changeMembership` on the leader to admit it as a voter or learner.
    */
   readonly join?: { readonly seeds: readonly BootstrapMember[] } | undefined;
   /**
-   * Where others reach this replica. Default: where its transport listens; if that is on every interface, the address that
-   * its own list has for it.
+   * The address at which other replicas reach this one. Default: the transport's listen address or, if the
+   * transport listens on all interfaces, this replica's address in its own member list.
    */
   readonly address?: string | undefined;
   /**
-   * The application's own words about this replica, such as `{ http: 'http://10.0.0.1:8080' }`. They are kept with the membership, and
-   * told wherever a leader is named (`NotLeader.leader.metadata`). Once there they are changed by `changeMembership({ update })`.
+   * Application-defined strings that describe this replica, such as `{ http: 'http://10.0.0.1:8080' }`. They
+   * are stored in the cluster configuration and reported wherever a leader is named
+   * (`NotLeader.leader.metadata`). Once the replica is a member, change them with `changeMembership({ update
+   * })`.
    */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
-  /** When snapshots are taken, and what is kept behind them. Default: `snapshotPolicy()`. */
+  /**
+   * Decides when to take snapshots and how many log entries to retain behind them. Default:
+   * `snapshotPolicy()`.
+   */
   readonly snapshots?: SnapshotPolicy | undefined;
-  /** How commands become bytes. Default: `msgpackCodec`, which refuses what it could not give back. */
+  /**
+   * Encodes commands for the log. Default: `msgpackCodec`, which refuses values that it cannot decode
+   * unchanged.
+   */
   readonly codec?: CommandCodec<Command> | undefined;
   /**
-   * How what `apply` returns is kept for the retries of a session. The same on every replica, and equal results
-   * must give equal bytes. Default: `msgpackCodec`.
+   * Encodes the results of `apply`, which are cached to answer retries within a session. Must be the same on
+   * every replica, and must encode equal results to equal bytes. Default: `msgpackCodec`.
    */
   readonly resultCodec?: CommandCodec<Result> | undefined;
   /**
-   * Lets processes that are no members propose and read over this replica's transport (`kontiki/client`). Whoever reaches a
-   * transport without `tls` can. Default: false.
+   * Allows processes outside the cluster to propose and read through this replica's transport (see
+   * `kontiki/client`). Unless the transport uses `tls`, any process that can connect to it has this access.
+   * Default: false.
    */
   readonly serveClients?: boolean | undefined;
-  /** How queries of such clients become bytes; the client has the same. Default: `msgpackCodec`. */
+  /**
+   * Decodes the queries of `kontiki/client` clients, which must use the same codec. Default: `msgpackCodec`.
+   */
   readonly queryCodec?: CommandCodec<Query> | undefined;
-  /** The same for what `query` returns. */
+  /**
+   * Encodes the results of `query` for `kontiki/client` clients, which must use the same codec. Default:
+   * `msgpackCodec`.
+   */
   readonly answerCodec?: CommandCodec<Answer> | undefined;
-  /** Names the log within the storage and the endpoint. Default `default`. */
+  /**
+   * The name of the Raft group, which identifies its log within the storage and the transport. Default:
+   * `'default'`.
+   */
   readonly group?: GroupId | undefined;
-  /** Times and bounds of the consensus core. Defaults: `defaultRaftOptions`. */
+  /** Timeouts and limits of the Raft core. Defaults: `defaultRaftOptions`. */
   readonly raft?: { readonly [Name in keyof RaftOptions]?: RaftOptions[Name] | undefined } | undefined;
-  /** How long `propose` and `read` wait unless told otherwise; milliseconds. Default 10,000. */
+  /**
+   * The timeout of `propose`, `read` and other calls that do not set `timeoutMs`, in milliseconds. Default:
+   * 10,000.
+   */
   readonly requestTimeoutMs?: number | undefined;
-  /** Proposals under way in this process, and as many reads; beyond it they are refused. Default 65,536. */
+  /**
+   * The maximum number of pending proposals and, separately, of pending reads. Further calls fail with
+   * `Overloaded`. Default: 65,536.
+   */
   readonly pendingRequestsMax?: number | undefined;
-  /** Bytes of one encoded command; a larger one is not proposed. Default 16 MiB. */
+  /**
+   * The maximum size of an encoded command, in bytes. Larger commands fail with `ProposalDropped`. Default:
+   * 16 MiB.
+   */
   readonly commandBytesMax?: number | undefined;
   /**
-   * true: `propose`, and all of a session, work on any replica: one that does not lead hands the command to the leader, and
-   * waits for one while none is known. A call may say otherwise (`forward`). Default false: it throws `NotLeader`.
+   * If true, `propose` and all session calls work on any replica: a follower forwards the command to the
+   * leader, and waits for a leader if none is known. If false, a follower rejects with `NotLeader`. The
+   * `forward` option of a call overrides this setting. Default: false.
    */
   readonly forwardProposals?: boolean | undefined;
-  /** What `read` promises unless told otherwise. Default `linearizable`. */
+  /** The consistency level of reads that do not set `consistency`. Default: `'linearizable'`. */
   readonly readConsistency?: ReadConsistency | undefined;
   /**
-   * A write that takes longer than this makes a leader hand over, to somebody whose disk answers; milliseconds.
-   * Default: two longest election timeouts.
+   * If a storage write takes longer than this many milliseconds, a leader transfers leadership to a voter
+   * with a responsive disk. Default: 2 * `raft.electionTimeoutMaxMs`.
    */
   readonly storageStallMs?: number | undefined;
-  /** The same for one command being applied. Default: ten longest election timeouts. */
+  /**
+   * If applying a command takes longer than this many milliseconds, a leader transfers leadership to another
+   * voter. Default: 10 * `raft.electionTimeoutMaxMs`.
+   */
   readonly applyStallMs?: number | undefined;
-  /** A pino logger; a child of it is used. Default: silent. */
+  /** A pino logger. The node logs its events to a child of this logger. Default: no logging. */
   readonly logger?: Logger | undefined;
-  /** The doors of time and randomness. Default: the machine's. */
+  /** Replaces the clock and the source of randomness, for example in a simulation. Default: the system's. */
   readonly doors?: { readonly clock: Clock; readonly random: Random } | undefined;
-  /** Sees everything this replica does. For labs. */
+  /**
+   * Receives every message, write and state change of this replica. Intended for simulations and test
+   * harnesses.
+   */
   readonly observer?: Observer | undefined;
 }
 
 export type { BootstrapMember } from '../raft/message.ts';
 
-/** Bytes of one command, unless the options say otherwise. */
+/** The default maximum size of an encoded command, in bytes. */
 export const COMMAND_BYTES_MAX = 16 * 1024 * 1024;
 
 type OptionsOfAny = Pick<RaftNodeOptions<never, unknown, never, unknown>, 'transport' | 'commandBytesMax'>;
 
-/** Every option there is; one that is missing here does not compile. */
+/** All option names. The type makes an omission a compile error. */
 const KNOWN: Readonly<Record<keyof RaftNodeOptions<unknown, unknown, unknown, unknown>, true>> = {
   id: true,
   storage: true,
@@ -138,7 +180,11 @@ const KNOWN: Readonly<Record<keyof RaftNodeOptions<unknown, unknown, unknown, un
   sessionTimeStepMaxMs: true,
 };
 
-/** Checks all of the options. @throws InvalidOptions with every mistake. */
+/**
+ * Validates all node options, and returns the Raft core's options with defaults filled in.
+ *
+ * @throws InvalidOptions listing every validation problem.
+ */
 export function resolveRaftOptions<Command, Result, Query, Answer>(
   options: RaftNodeOptions<Command, Result, Query, Answer>,
 ): RaftOptions {
@@ -147,11 +193,13 @@ export function resolveRaftOptions<Command, Result, Query, Answer>(
   }
   const mistakes = unknownOptions(options, Object.keys(KNOWN));
   if (!isId(options.id)) {
-    mistakes.push(`id: ${shown(options.id)} is no id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`);
+    mistakes.push(
+      `id: ${shown(options.id)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
+    );
   }
   if (options.group !== undefined && !isId(options.group)) {
     mistakes.push(
-      `group: ${shown(options.group)} is no id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
+      `group: ${shown(options.group)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
     );
   }
   mistakes.push(
@@ -170,10 +218,14 @@ export function resolveRaftOptions<Command, Result, Query, Answer>(
     ...sessionMistakes(options),
   );
   if (options.bootstrap !== undefined && options.join !== undefined) {
-    mistakes.push('bootstrap, join: give one of them: a cluster is founded, or it is there already');
+    mistakes.push(
+      'bootstrap, join: set only one: bootstrap creates a new cluster, join enters an existing one',
+    );
   }
   if (options.address !== undefined && (typeof options.address !== 'string' || options.address === '')) {
-    mistakes.push(`address: expected where this replica can be reached, found ${shown(options.address)}`);
+    mistakes.push(
+      `address: expected the address at which this replica can be reached, found ${shown(options.address)}`,
+    );
   }
   if (options.observer !== undefined && typeof options.observer !== 'function') {
     mistakes.push(`observer: expected a function, found ${shown(options.observer)}`);
@@ -183,7 +235,7 @@ export function resolveRaftOptions<Command, Result, Query, Answer>(
   }
   const keepEntries = options.snapshots?.keepEntries ?? 0;
   if (!Number.isSafeInteger(keepEntries) || keepEntries < 0) {
-    mistakes.push(`snapshots.keepEntries: ${shown(keepEntries)} is no whole number from 0`);
+    mistakes.push(`snapshots.keepEntries: ${shown(keepEntries)} is not a non-negative integer`);
   }
   for (const name of [
     'requestTimeoutMs',
@@ -196,7 +248,7 @@ export function resolveRaftOptions<Command, Result, Query, Answer>(
   }
   const { raft, mistakes: raftMistakes } = raftOptionsOf(options.raft);
   mistakes.push(...raftMistakes, ...readMistakes(options.readConsistency ?? 'linearizable', raft));
-  // What ties options together says nothing while some of them make no sense by themselves.
+  // Checks that compare options are meaningful only once each option is valid on its own.
   if (mistakes.length === 0) mistakes.push(...tooLargeForTransport(options, raft));
   if (mistakes.length > 0) throw new InvalidOptions(mistakes);
   return raft;
@@ -206,7 +258,7 @@ function raftOptionsOf(given: unknown): { readonly raft: RaftOptions; readonly m
   if (given !== undefined && !isOptions(given)) {
     return { raft: defaultRaftOptions, mistakes: [`raft: expected an object, found ${shown(given)}`] };
   }
-  // As everywhere, undefined is what was not said.
+  // An option set to undefined counts as omitted, as it does everywhere else.
   const said = Object.entries(given ?? {}).filter(([, value]) => value !== undefined);
   const raft = { ...defaultRaftOptions, ...Object.fromEntries(said) };
   return {
@@ -218,10 +270,13 @@ function raftOptionsOf(given: unknown): { readonly raft: RaftOptions; readonly m
   };
 }
 
-/** Besides entries, a message holds names, and now and then a configuration. */
+/** Space reserved in each message for data other than entries: ids, and occasionally a configuration. */
 const MESSAGE_OVERHEAD_BYTES = 64 * 1024;
 
-/** A command that the transport never carries would be in the leader's log for ever, and everything behind it. */
+/**
+ * Checks that commands, batches and snapshot chunks fit into one transport message. A command that is too
+ * large to send would never be replicated, and would block every later entry in the leader's log.
+ */
 function tooLargeForTransport(
   { transport, commandBytesMax = COMMAND_BYTES_MAX }: OptionsOfAny,
   { messageBytesMax, snapshotChunkBytes }: RaftOptions,
@@ -237,8 +292,8 @@ function tooLargeForTransport(
     .filter(([, bytes]) => bytes > most)
     .map(
       ([name, bytes]) =>
-        `${name}: ${bytes} is more than the transport carries in one message (${carried}, less ` +
-        `${MESSAGE_OVERHEAD_BYTES} for the rest of it); lower it, or raise the transport's bound`,
+        `${name}: ${bytes} exceeds the transport's message size limit (${carried}, minus ` +
+        `${MESSAGE_OVERHEAD_BYTES} for headers); lower it, or raise the transport's limit`,
     );
 }
 
@@ -253,7 +308,7 @@ function serveMistakes({
   if (serveClients !== true) return [`serveClients: expected true or false, found ${shown(serveClients)}`];
   return typeof transport?.serveClients === 'function'
     ? []
-    : ['serveClients: this transport takes no clients; tcpTransport does'];
+    : ['serveClients: this transport does not accept clients; use tcpTransport'];
 }
 
 function doorMistakes(doors: unknown): string[] {
@@ -301,7 +356,10 @@ function metadataMistakes(metadata: Metadata | undefined): string[] {
     : ['metadata: expected an object of strings'];
 }
 
-/** One that cannot be called would be found out when the log is long already, or by a replica that needs it. */
+/**
+ * Checks that `snapshot` and `restore` are functions if present. Otherwise the problem would surface only
+ * when the log has grown long, or when a replica needs a snapshot.
+ */
 function snapshotMistakes(stateMachine: unknown): string[] {
   const held = stateMachine as Record<'snapshot' | 'restore', unknown> | null | undefined;
   return (['snapshot', 'restore'] as const)

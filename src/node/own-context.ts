@@ -2,9 +2,12 @@ import { AsyncResource } from 'node:async_hooks';
 import type { Clock } from '../doors/clock.ts';
 
 /**
- * The clock of one node, which calls back in the async context (AsyncLocalStorage) in which this was called, whoever set
- * the timer. Everything that a node does by itself begins at its clock: else it would go on in the context of whoever came
- * first in a turn, apply other callers' commands there, and hold on to it for as long as one timer sets the next.
+ * Wraps a node's clock so that every callback runs in the async context (AsyncLocalStorage) that is current
+ * now, regardless of which caller set the timer.
+ *
+ * All background work of a node starts from its clock. Without this wrapper, the work would inherit the
+ * context of the first caller in an event-loop turn, apply other callers' commands in that context, and keep
+ * the context alive for as long as one timer sets the next.
  */
 export function clockInOwnContext(clock: Clock): Clock {
   const own = new AsyncResource('KontikiNode');

@@ -1,13 +1,14 @@
 /**
- * Looks through bytes from outside before the default codec unpacks them: msgpackr makes whatever bytes ask for, functions of
- * its own included. Let through is one whole value of the kinds that `ValuePacker` writes, in any of their forms.
+ * Validates untrusted bytes before the default codec decodes them, because msgpackr builds whatever the bytes
+ * describe, including generated functions. Accepts exactly one complete value of the types that `ValuePacker`
+ * writes, in any of their MessagePack encodings.
  *
- * @throws RangeError when they are none.
+ * @throws RangeError for any other input.
  */
 export function checkPacked(bytes: Uint8Array): void {
   const reader = new PackedReader(bytes);
   reader.value(0);
-  if (reader.left !== 0) throw new RangeError(`${reader.left} bytes follow the value`);
+  if (reader.left !== 0) throw new RangeError(`the encoded value is followed by ${reader.left} extra bytes`);
 }
 
 class PackedReader {
@@ -23,7 +24,8 @@ class PackedReader {
   }
 
   value(depth: number): void {
-    if (depth > DEPTH_MAX) throw new RangeError(`it is more than ${DEPTH_MAX} levels deep`);
+    if (depth > DEPTH_MAX)
+      throw new RangeError(`the encoded value is nested more than ${DEPTH_MAX} levels deep`);
     const tag = this.#uint(1);
     if (tag < 0x80 || tag >= 0xe0) return;
     if (tag < 0x90) this.#values(2 * (tag & 0x0f), depth);
@@ -38,19 +40,24 @@ class PackedReader {
     else if (tag >= 0xca) this.#skip(tag === 0xca ? 4 : 8);
     else if (tag >= 0xc7) this.#extension(this.#uint(1 << (tag - 0xc7)), depth);
     else if (tag >= 0xc4) this.#skip(this.#uint(1 << (tag - 0xc4)));
-    else if (tag === 0xc1) throw new RangeError('it has a byte that stands for nothing');
+    else if (tag === 0xc1)
+      throw new RangeError('the encoded value contains the reserved MessagePack tag 0xc1');
   }
 
   #extension(length: number, depth: number): void {
     const type = this.#uint(1);
     this.#skip(length);
     if (OF_THE_NEXT_VALUE.includes(type)) this.value(depth + 1);
-    else if (!OF_ITS_OWN_BYTES.includes(type)) throw new RangeError(`it has an extension of type ${type}`);
+    else if (!OF_ITS_OWN_BYTES.includes(type))
+      throw new RangeError(`the encoded value contains an unsupported extension of type ${type}`);
   }
 
-  /** Each takes a byte at least, so this ends with the bytes, whatever count they claim. */
+  /**
+   * Reads `count` values. Each value takes at least one byte, so the work is bounded by the input length
+   * whatever count the input claims.
+   */
   #values(count: number, depth: number): void {
-    if (count > this.left) throw new RangeError('it ends too early');
+    if (count > this.left) throw new RangeError('the encoded value is truncated');
     for (let value = 0; value < count; value += 1) this.value(depth + 1);
   }
 
@@ -62,13 +69,13 @@ class PackedReader {
   }
 
   #skip(length: number): void {
-    if (length > this.left) throw new RangeError('it ends too early');
+    if (length > this.left) throw new RangeError('the encoded value is truncated');
     this.#at += length;
   }
 }
 
 const DEPTH_MAX = 1000;
-/** A set, a regular expression, an error. */
+/** Extension types that mark the value that follows them: Set, RegExp and Error. */
 const OF_THE_NEXT_VALUE: readonly number[] = [0x73, 0x78, 0x65];
-/** Nothing (undefined), a large integer, a typed array, a date. */
+/** Extension types that contain their own data: undefined, big integer, typed array and Date. */
 const OF_ITS_OWN_BYTES: readonly number[] = [0x00, 0x42, 0x74, 0xff];

@@ -30,16 +30,19 @@ import type { SessionOptions } from './sessions/node-sessions.ts';
 import { streamBackup } from './snapshots/backup.ts';
 
 /**
- * One replica of a user's state machine, in this process.
+ * One replica of a replicated state machine, running in this process. Create it with `RaftNode.open`.
  *
  * ```ts
  * await using node = await RaftNode.open({ id, storage, transport, stateMachine, bootstrap });
  * await node.waitForLeader();
- * const result = await node.propose(command, { forward: true }); // without it: NotLeader, unless this replica leads
+ * // Without `forward`, a replica that is not the leader rejects with NotLeader.
+ * const result = await node.propose(command, { forward: true });
  * ```
  *
- * @typeParam Command - what is proposed. @typeParam Result - what `apply` returns for it.
- * @typeParam Query - what `read` takes. @typeParam Answer - what `query` returns for it.
+ * @typeParam Command - The argument of `propose`.
+ * @typeParam Result - The value that the state machine's `apply` returns for a command.
+ * @typeParam Query - The argument of `read`.
+ * @typeParam Answer - The value that the state machine's `query` returns for a query.
  */
 export class RaftNode<Command, Result, Query, Answer>
   extends EventEmitter<RaftNodeEvents>
@@ -52,17 +55,17 @@ export class RaftNode<Command, Result, Query, Answer>
   readonly #parts: NodeParts<Command, Result, Query, Answer>;
   readonly #counters = newCounters();
   readonly #leaderWait: LeaderWait;
-  /** null unless this node serves clients that are no members. */
+  /** Serves `kontiki/client` connections. Null unless the `serveClients` option is set. */
   #clients: ClientService | null = null;
   #closing: Promise<void> | null = null;
 
   /**
-   * Opens the storage, begins to listen, and takes part. Resolves as soon as that stands, with or
-   * without a leader; see `waitForLeader`.
+   * Opens the storage, starts listening on the transport, and starts the replica. Resolves without waiting
+   * for a leader; see `waitForLeader` and `ready`.
    *
-   * @throws InvalidOptions with every mistake in the options.
-   * @throws StorageRefused when the storage cannot be opened as it is.
-   * @throws TransportFailed when the transport cannot listen.
+   * @throws InvalidOptions listing every validation problem in the options.
+   * @throws StorageRefused if the storage cannot be opened in its current state.
+   * @throws TransportFailed if the transport cannot listen.
    */
   static async open<Command, Result, Query = Anything, Answer = unknown>(
     options: RaftNodeOptions<Command, Result, Query, Answer>,
@@ -99,29 +102,33 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Replicates a command and resolves with what this replica's state machine returned for it. If another replica leads, it
-   * is handed to that one where `forward`, or the node's `forwardProposals`, says so.
+   * Replicates a command, and resolves with the value that this replica's state machine returned when it
+   * applied the command. If another replica is the leader, the command is forwarded to it when the call's
+   * `forward` option or the node's `forwardProposals` option is set. The default timeout is
+   * `requestTimeoutMs`.
    *
-   * @throws NotLeader, Overloaded, Closed: nothing was proposed.
-   * @throws ProposalDropped: it never will be applied, for example because it is too large.
-   * @throws OutcomeUnknown: timeout, abort or stop came first, or the leader was lost that it was handed to; it may still be
-   *   applied.
+   * @throws NotLeader, Overloaded, ValueRefused or Closed if nothing was proposed.
+   * @throws ProposalDropped if the command will never be applied, for example because it is too large.
+   * @throws CommandRefused if the state machine refused the command.
+   * @throws OutcomeUnknown if the call timed out or was aborted, the node stopped, or the leader that the
+   *   command was forwarded to was lost. The command may still be applied.
    */
   propose(command: Command, options: ProposeOptions = {}): Promise<Result> {
     return this.#parts.proposer.propose(command, options);
   }
 
   /**
-   * Opens a session, in which a command that is retried is applied once and always answered with its first result
-   * (dissertation 6.3). Or goes on with one that was opened before, here or elsewhere, at once. It expires when nothing is
-   * proposed in it for `sessionTimeoutMs`.
+   * Opens a client session (dissertation 6.3). Within a session, a retried command is applied only once and
+   * always returns its first result. With `resume`, continues a session that was opened earlier on any
+   * replica, without a round trip. A session expires after `sessionTimeoutMs` without proposals.
    *
-   * It is opened, and its commands are proposed, on the leader only; or, as with `propose`, on any replica that is to hand them
-   * on. Then a command whose outcome is lost with its leader is sent again, until the time of the call is over.
+   * As with `propose`, opening a session and proposing in it work only on the leader, unless forwarding is
+   * enabled. With forwarding, a command whose outcome is lost in a leader change is resent until the call
+   * times out.
    *
-   * @throws NotLeader, Overloaded, ProposalDropped, Closed: none was opened.
-   * @throws OutcomeUnknown: one may have been, which nobody will use and which expires; open another.
-   * @throws RangeError when `resume` is no token.
+   * @throws NotLeader, Overloaded, ProposalDropped or Closed if no session was opened.
+   * @throws OutcomeUnknown if a session may have been opened. That session expires unused; open another.
+   * @throws RangeError if `resume` is not a valid session token.
    */
   async session(options: SessionOptions = {}): Promise<ClientSession<Command, Result>> {
     this.#refuseWhenStopped();
@@ -129,16 +136,19 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Reads, on any replica. Unless told otherwise the answer reflects everything acknowledged anywhere before the
-   * call: a replica that does not lead asks the leader up to where it has to be (dissertation 6.4).
+   * Runs a query against the state machine, and resolves with its result. Works on any replica. By default
+   * the read is linearizable: it reflects every command acknowledged on any replica before the call. A
+   * follower achieves this by asking the leader for a read index (dissertation 6.4). The default timeout is
+   * `requestTimeoutMs`.
    *
-   * @throws ReadFailed when it was not granted or answered in time, with what it waited for.
-   * @throws TooStale when a local read is not proven to be as fresh as asked.
-   * @throws Overloaded, Closed, or what the state machine's `query` threw; InvalidOptions for a lease read without
+   * @throws ReadFailed if the read timed out or was aborted. The message says what it was waiting for.
+   * @throws TooStale if a local read cannot be proven to satisfy `maxStalenessMs`.
+   * @throws InvalidOptions for an unknown consistency level, or a lease read without
    *   `raft.clockDriftMaxRatio`.
+   * @throws Overloaded, Closed, or any error that the state machine's `query` threw.
    */
   read(query: Query, options: ReadOptions = {}): Promise<Answer> {
-    // Not `async`: that makes two promises more for each read.
+    // This method is not `async`, which would allocate two more promises per read.
     try {
       this.#refuseWhenStopped('read');
       const consistency = options.consistency ?? this.#options.readConsistency ?? 'linearizable';
@@ -153,12 +163,17 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Hands leadership to the voter `to`, or to the fittest: resolves with the new leader once it is known here. The
-   * leader takes no proposals meanwhile; they wait, and are proposed if it goes on leading, or refused with
-   * NotLeader. It ends within one longest election timeout either way.
+   * Transfers leadership to the voter `to`, or to the most suitable voter if `to` is omitted. Resolves with
+   * the new leader once this replica knows it. The transfer succeeds or fails within
+   * `raft.electionTimeoutMaxMs`.
    *
-   * @throws TransferFailed with the reason: nothing was begun, it did not succeed, or another was elected. InvalidOptions when `to` is
-   *   no id.
+   * Proposals made during the transfer wait. They are proposed if this replica remains the leader; otherwise
+   * they are forwarded or fail with `NotLeader`.
+   *
+   * @throws TransferFailed if the transfer was refused, did not succeed, or a different replica was elected;
+   *   see `reason`.
+   * @throws InvalidOptions if `to` is not a string.
+   * @throws Closed if the node is closed.
    */
   async transferLeadership(to: NodeId | null = null, options: RequestOptions = {}): Promise<LeaderAddress> {
     this.#refuseWhenStopped();
@@ -169,10 +184,13 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Leads no more, at once, and lets the others go first in the election that follows. What was proposed and is not
-   * committed may still be. Prefer `transferLeadership`: it leaves no time without a leader.
+   * Gives up leadership immediately, and lets the other voters campaign first in the next election.
+   * Uncommitted proposals may still be committed. Prefer `transferLeadership`, which avoids waiting an
+   * election timeout for the next leader.
    *
-   * @throws NotLeader, StepDownRefused, Closed
+   * @throws NotLeader if this replica is not the leader.
+   * @throws StepDownRefused if this replica is the only voter.
+   * @throws Closed if the node is closed.
    */
   stepDown(): void {
     this.#refuseWhenStopped();
@@ -180,9 +198,11 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Resolves once a leader is known, with its id, its address, and its `metadata` if it has any.
+   * Resolves once a leader is known, with its `id`, its `address`, and its `metadata` if it has any.
    *
-   * @throws ReadFailed when none is within `timeoutMs` (default: `requestTimeoutMs`), or when aborted.
+   * @throws ReadFailed if no leader is known within `timeoutMs` (default: `requestTimeoutMs`), or the call is
+   *   aborted.
+   * @throws Closed if the node is closed.
    */
   async waitForLeader(options: RequestOptions = {}): Promise<LeaderAddress> {
     const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
@@ -190,11 +210,13 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Resolves once this replica can stand in for another: it is a member, holds the log, and has applied what is committed. Whoever
-   * restarts a cluster waits for it before the next one is stopped, and never loses a majority by that.
+   * Resolves once this replica is a member, has caught up with the log, and has applied the committed
+   * entries. In a rolling restart, wait for this before stopping the next replica, so that the cluster never
+   * loses its majority.
    *
-   * @throws ReadFailed when it is not within `timeoutMs` (default: `requestTimeoutMs`), with the reason that `status().notReady`
-   *   gives; Closed.
+   * @throws ReadFailed if the replica is not ready within `timeoutMs` (default: `requestTimeoutMs`), or the
+   *   call is aborted. The message includes `status().notReady`.
+   * @throws Closed if the node is closed.
    */
   ready(options: RequestOptions = {}): Promise<void> {
     const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
@@ -206,16 +228,20 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Changes who is a member: on the leader only, one change at a time, by joint consensus (dissertation 4.3).
-   * New voters catch up as learners first. Where incarnation or address of a newcomer is not given, it waits
-   * for that server to ask to join. Resolves with the new configuration once it is committed.
+   * Changes the cluster membership using joint consensus (dissertation 4.3), and resolves with the new
+   * configuration once it is committed. Must be called on the leader, and only one change runs at a time. New
+   * voters catch up as learners first. If the incarnation or address of a new member is omitted, the call
+   * waits for that server to ask to join.
    *
-   * Whoever stops waiting leaves the change running; see `abortMembershipChange`. Default timeout: 60 s.
+   * The default timeout is 60 seconds. A timeout or abort signal ends only the wait, and a change that has
+   * started continues; see `abortMembershipChange`.
    *
-   * @throws InvalidOptions when the change makes no sense, whoever leads.
-   * @throws MembershipRefused, at once, with the reason; nothing was begun.
-   * @throws MembershipAborted when it was given up: by an abort, or because a new member got no further.
-   * @throws OutcomeUnknown when this replica leads no more, or timeout, abort of the signal or stop came first.
+   * @throws InvalidOptions if the change is malformed. Any replica checks this, leader or not.
+   * @throws MembershipRefused if the change was not started; see `reason`.
+   * @throws MembershipAborted if the change was aborted, explicitly or because a new member stopped making
+   *   progress.
+   * @throws OutcomeUnknown if this replica lost leadership or stopped, or the call timed out or was aborted,
+   *   after the change started.
    */
   async changeMembership(change: RequestedChange, options: MembershipOptions = {}): Promise<Configuration> {
     this.#refuseWhenStopped();
@@ -226,11 +252,13 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Gives up the change of the membership under way, and resolves with the configuration in force then: the
-   * old one, appended anew.
+   * Aborts the membership change in progress, and resolves with the resulting configuration: the previous
+   * one, appended to the log again. The default timeout is 60 seconds.
    *
-   * @throws MembershipRefused when there is none, it is too late, or this replica does not lead.
-   * @throws ProposalDropped when the signal was aborted before the call; OutcomeUnknown.
+   * @throws MembershipRefused if no change is in progress, it is too late to abort, or this replica is not
+   *   the leader.
+   * @throws ProposalDropped if the signal was already aborted before the call.
+   * @throws OutcomeUnknown if this replica lost leadership or stopped, or the call timed out or was aborted.
    */
   async abortMembershipChange(options: RequestOptions = {}): Promise<Configuration> {
     this.#refuseWhenStopped();
@@ -238,10 +266,11 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Takes a snapshot of the state machine now, and resolves once it is durable, or at once when the latest
-   * covers everything applied. null when nothing was applied, or the state machine has no `snapshot`.
+   * Takes a snapshot of the state machine now, and resolves with its metadata once it is durable. Resolves
+   * immediately if the latest snapshot already covers every applied entry. Resolves with null if no entry has
+   * been applied, or if the state machine has no `snapshot` method.
    *
-   * @throws what the state machine's iterator threw, or Closed.
+   * @throws Closed, or any error that the state machine's snapshot iterator threw.
    */
   async snapshot(): Promise<SnapshotMeta | null> {
     this.#refuseWhenStopped();
@@ -249,22 +278,26 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * A backup of this replica, to be written to a file and made a cluster by `kontiki restore`:
+   * Streams a backup of this replica. Write it to a file, from which `kontiki restore` can create a new
+   * cluster:
    *
    * ```ts
    * await pipeline(node.backup(), createWriteStream(path));
    * ```
    *
-   * It is the state machine after one entry of the log, and holds all that this replica had applied when the
-   * first piece was asked for: so everything whose `propose` or `read` on this replica had resolved. It may hold
-   * less than what others have acknowledged; where it must not, make a linearizable `read` here first.
+   * The backup is the state machine's state at one log index. It includes everything that this replica had
+   * applied when the first chunk was requested, and so every `propose` or `read` that had resolved on this
+   * replica. It may lack commands that other replicas have acknowledged; to include those, do a linearizable
+   * `read` on this replica first.
    *
-   * It goes on while commands are applied, reads as fast as it is asked for more, and holds one piece of at most 1 MiB.
-   * The snapshot stays on the disk until the last piece was read, or until the iterator is ended (as `for await` and
-   * `pipeline` do). Whatever breaks off is no backup, and `restore` refuses it.
+   * Commands continue to be applied during the backup. The stream reads on demand and buffers one chunk of at
+   * most 1 MiB. The underlying snapshot stays on disk until the last chunk is read or the iterator is closed
+   * (`for await` and `pipeline` both close it). An incomplete stream is not a valid backup, and `kontiki
+   * restore` refuses it.
    *
-   * @throws BackupFailed when the state machine has no `snapshot`, nothing was applied yet, or the snapshot cannot
-   *   be read; Closed; what the state machine's iterator threw.
+   * @throws BackupFailed if the state machine has no `snapshot` method, no entry has been applied yet, or the
+   *   snapshot cannot be read.
+   * @throws Closed, or any error that the state machine's snapshot iterator threw.
    */
   backup(): AsyncGenerator<Uint8Array> {
     return streamBackup({
@@ -280,9 +313,10 @@ export class RaftNode<Command, Result, Query, Answer>
     });
   }
 
-  /** This replica's view at this moment. */
+  /** Returns this replica's current status: its role, term, log indexes, and its view of the cluster. */
   status(): NodeStatus {
-    // It brings the core's time up to the present, by which all else is judged: an idle replica has no other input.
+    // Call `staleness()` first: it advances the core's time, on which the other fields depend. An idle
+    // replica has no other input that would do so.
     const stalenessMs = this.#parts.replica.staleness();
     const { boot, stopped, bootstrapWaiting, damage, disk, lastState } = this.#parts.replica;
     return statusOf({
@@ -300,10 +334,13 @@ export class RaftNode<Command, Result, Query, Answer>
     });
   }
 
-  /** A snapshot of this replica's metrics: names, units and meaning stand in docs/metrics.md. */
+  /**
+   * Returns the current values of this replica's metrics. See docs/metrics.md for their names, units and
+   * meanings.
+   */
   metrics(): Metrics {
     const { lastState: state, boot, stopped, disk } = this.#parts.replica;
-    if (state === null) throw new Error('there are no metrics before the node is open');
+    if (state === null) throw new Error('metrics are not available before the node is open');
     return metricsOf({
       state,
       running: boot !== null && stopped === undefined,
@@ -319,11 +356,12 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * Stops taking part and releases everything; a leader hands over first, which takes at most one longest election
-   * timeout. What waits is told, and nothing new is taken from this call on. Idempotent.
+   * Stops the replica and releases its storage, transport and timers. A leader first transfers leadership,
+   * which takes at most `raft.electionTimeoutMaxMs`. Pending requests are rejected, and new ones fail with
+   * `Closed` from the moment of this call. Idempotent.
    *
-   * It never rejects. A disk or a transport that does not answer is left behind after 10 s, which `stopped` tells
-   * (docs/errors.md).
+   * The promise never rejects. A storage or transport that does not close within 10 seconds is abandoned, and
+   * the `stopped` event lists it in `leftBehind` (see docs/errors.md).
    */
   close(): Promise<void> {
     this.#closing ??= this.#handOverAndClose();
@@ -336,7 +374,7 @@ export class RaftNode<Command, Result, Query, Answer>
 
   async #handOverAndClose(): Promise<void> {
     const state = this.#parts.replica.boot?.core.state;
-    // A leader that hears no quorum has nobody to hand over to.
+    // A leader that has no contact with a quorum cannot transfer leadership.
     if (state?.role === 'leader' && state.quorumConfirmedAt !== null) {
       await this.#parts.replica.leadership.leaveTheLead(2 * this.#raft.electionTimeoutMaxMs);
     }
@@ -363,7 +401,11 @@ export class RaftNode<Command, Result, Query, Answer>
     return boot === null ? null : leaderOf(boot.core.state);
   }
 
-  /** @param kind - what is refused, where requests are counted. */
+  /**
+   * Throws `Closed` if the node is closing or has stopped.
+   *
+   * @param kind - If given, the refusal is counted in the metrics for this kind of request.
+   */
   #refuseWhenStopped(kind?: RequestKind): void {
     const { stopped } = this.#parts.replica;
     if (stopped === undefined && this.#closing === null) return;
@@ -373,8 +415,8 @@ export class RaftNode<Command, Result, Query, Answer>
   }
 
   /**
-   * A listener's exception is its owner's, reported as uncaught: neither the replica's loop nor the other
-   * listeners hear of it.
+   * Emits an event. An exception from a listener is rethrown as an uncaught exception, so that it affects
+   * neither the replica's event loop nor the other listeners.
    */
   #emitGuarded<Name extends keyof RaftNodeEvents>(name: Name, ...args: RaftNodeEvents[Name]): void {
     countEvent(this.#counters, name, args);
@@ -383,7 +425,8 @@ export class RaftNode<Command, Result, Query, Answer>
     }
     const listeners = this.rawListeners(name) as ((...args: RaftNodeEvents[Name]) => void)[];
     const { logger, doors } = this.#options;
-    // Where time is made up, the process is not the replica's own.
+    // Report an event that has no user listener through process warnings and the exit code. Skip this with a
+    // custom platform, because a simulated replica does not own the process.
     if (doors === undefined && listeners.length === (logger === undefined ? 0 : 1)) {
       onUnheard(
         { ...this.#parts.instruments.node, name, event: args[0] } as EventMessage,

@@ -1,10 +1,11 @@
 /**
- * A `Map` for what comes and goes quickly, for as long as a process runs.
+ * A `Map` for long-lived collections whose entries are added and deleted at a high rate.
  *
- * V8 gives a map another table whenever the last one is used up, and each table points to the next. Once one of them is so old that
- * only the rare, thorough garbage collection looks at it, everything that was ever in its successors has to wait for that, too, long
- * after it was deleted: a thousand times as much is copied, and an entry costs six times as much. So now and then what is left moves
- * to a new map, to which nothing points.
+ * V8 allocates a new backing table whenever a map's table fills up, and each old table points to its
+ * successor. Once one table is promoted to the old generation, everything that its successors ever held stays
+ * reachable until the next major GC, long after it was deleted. The collector then copies a thousand times as
+ * much, and an entry costs six times as much. To break the chain, this class periodically copies the live
+ * entries into a new `Map`.
  */
 export class RenewedMap<Key, Value> {
   #map: Map<Key, Value>;
@@ -26,7 +27,10 @@ export class RenewedMap<Key, Value> {
     return this.#map.has(key);
   }
 
-  /** Not while somebody goes through it: they may go on with what was deleted since. */
+  /**
+   * Do not call this during iteration: it may replace the underlying map, and the iterator would then yield
+   * entries that have since been deleted.
+   */
   set(key: Key, value: Value): void {
     this.#untilRenewed -= 1;
     if (this.#untilRenewed < 0) {
@@ -44,7 +48,7 @@ export class RenewedMap<Key, Value> {
     this.#map = new Map();
   }
 
-  /** In the order in which they were set first, as are `values`. */
+  /** Iterates in insertion order, as does `values`. */
   keys(): IterableIterator<Key> {
     return this.#map.keys();
   }
@@ -58,5 +62,8 @@ export class RenewedMap<Key, Value> {
   }
 }
 
-/** Settings, beside four for each that is there: then moving costs little. */
+/**
+ * The map is copied after this many `set` calls, plus four per live entry, which keeps the amortized cost of
+ * copying low.
+ */
 const RENEWED_AFTER = 1000;

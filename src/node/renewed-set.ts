@@ -1,6 +1,9 @@
 import { RenewedMap } from './renewed-map.ts';
 
-/** A `Set` for what comes and goes quickly, for as long as a process runs; why, `RenewedMap` says. */
+/**
+ * A `Set` for long-lived collections whose values are added and deleted at a high rate. See `RenewedMap` for
+ * the garbage collection problem that it avoids.
+ */
 export class RenewedSet<Value> {
   readonly #map = new RenewedMap<Value, true>();
 
@@ -12,7 +15,7 @@ export class RenewedSet<Value> {
     return this.#map.has(value);
   }
 
-  /** Not while somebody goes through it. */
+  /** Do not call this during iteration, because it may replace the underlying map. */
   add(value: Value): void {
     this.#map.set(value, true);
   }

@@ -50,10 +50,10 @@ export interface ReplicaSettings extends BootSettings, Omit<EnteringSettings, 't
   readonly applyStallMs: number;
 }
 
-/** So long a closing node waits for its transport and its storage. */
+/** How long a closing node waits for its transport and storage to close. */
 const CLOSE_WITHIN_MS = 10_000;
 
-/** What the replica's loop works with. */
+/** The components that the replica's event loop drives. */
 export interface ReplicaParts {
   readonly queue: Pick<
     ProposalQueue<unknown>,
@@ -72,10 +72,12 @@ export interface ReplicaParts {
 }
 
 /**
- * The one event loop of a replica. Inputs of a turn go into the core as they come; at the turn's end the
- * core's effects are drained once: writes to the storage, messages to the transport, committed entries
- * to the state machine, and the core's deadline to the timer. No effect waits for another: the core
- * says nothing that depends on a write before it was told that the write is durable.
+ * The event loop of a replica. Inputs are fed to the Raft core as they arrive. At the end of each event-loop
+ * turn the core's effects are drained in one pass: writes go to the storage, messages to the transport,
+ * committed entries to the state machine, and the core's deadline to the timer.
+ *
+ * No effect has to wait for another, because the core emits no message that depends on a write until it has
+ * been notified that the write is durable.
  */
 export class Replica {
   readonly membership: MembershipRequests;
@@ -92,9 +94,9 @@ export class Replica {
   #drainScheduled = false;
   #isDraining = false;
   #tellStirred = (): void => {};
-  /** Why it has to stop once the drain under way is done. */
+  /** If set, the replica stops with this error after it has finished running the core's current effects. */
   #stopAfterDrain: Error | null = null;
-  /** undefined while running; then why it stopped, null for a plain close. */
+  /** Undefined while running. After stopping, the error that caused the stop, or null for a normal close. */
   #stopped: Error | null | undefined;
   #stopping: Promise<void> | null = null;
   #reopening: Promise<void> = Promise.resolve();
@@ -130,12 +132,18 @@ export class Replica {
     );
   }
 
-  /** null while the storage is being reopened, and once stopped. */
+  /**
+   * The open storage and its Raft core. Null while the storage is being reopened, and after the replica has
+   * stopped.
+   */
   get boot(): Boot | null {
     return this.#running?.boot ?? null;
   }
 
-  /** The core's state, or its last one while the storage is being reopened, and once stopped. */
+  /**
+   * The core's state. While the storage is being reopened, and after stopping, the state of the previous
+   * core.
+   */
   get lastState(): RaftState | null {
     return this.#lastState;
   }
@@ -144,12 +152,14 @@ export class Replica {
     return this.#stopped;
   }
 
-  /** null unless a cluster is to be founded, and something keeps it from being so. */
+  /**
+   * The reason that bootstrapping a cluster is blocked, or null if the replica is not waiting to bootstrap.
+   */
   get bootstrapWaiting(): BootstrapWaiting | null {
     return this.#running?.entering.waiting ?? null;
   }
 
-  /** null while the log is whole, and while there is none. */
+  /** The damage found in the log. Null if the log is intact or the storage is not open. */
   get damage(): DamageStatus | null {
     return this.#running?.repair.damage ?? null;
   }
@@ -179,7 +189,10 @@ export class Replica {
     this.#begin(boot);
   }
 
-  /** Within a drain. null while there is no core to ask. */
+  /**
+   * Asks the core for a read index. Must be called during a drain, because it does not schedule one. Returns
+   * null while the storage is not open.
+   */
   requestRead(lease: boolean): RequestId | null {
     if (this.boot === null) return null;
     const { core } = this.boot;
@@ -190,7 +203,10 @@ export class Replica {
     this.#input((now, core) => core.cancelRead(now, readId));
   }
 
-  /** Asked as often as somebody looks at this replica, so the loop is woken only for a clock that is not to be trusted. */
+  /**
+   * Returns the proven upper bound on this replica's staleness in milliseconds, or null if none is known.
+   * Every status call uses this method, so it schedules a drain only if the core detected a clock anomaly.
+   */
   staleness(): number | null {
     const core = this.boot?.core;
     if (core === undefined || this.#stopped !== undefined) return null;
@@ -203,22 +219,25 @@ export class Replica {
     return answer.value;
   }
 
-  /** A group that rests has to wake before anybody can say how stale its state is. */
+  /** True if the group is quiescent, or has only just woken, so that no staleness bound can be proven yet. */
   get isUnproven(): boolean {
     return this.boot !== null && isUnproven(this.boot.core.state);
   }
 
-  /** For the error of a read that gives up. */
+  /** Explains why reads are not being granted, for the error of a read that timed out or was aborted. */
   whyNotGranted(): string {
     return whyReadsWait(this.boot?.core.state ?? null, this.#entering);
   }
 
-  /** For the error of a proposal that gives up; null: nothing that is known here. */
+  /**
+   * Explains why proposals are not being committed, for the error of a proposal that timed out or was
+   * aborted. Returns null if no cause is known.
+   */
   whyNotCommitted(): string | null {
     return whyProposalsWait(this.boot?.core.state ?? null, this.#entering);
   }
 
-  /** For the error of whoever waited for one in vain. */
+  /** Explains why no leader is known, for the error of a caller that waited for one. */
   whyNoLeader(): string {
     return whyNoLeader(this.boot?.core.state ?? null, this.#entering);
   }
@@ -233,12 +252,12 @@ export class Replica {
     };
   }
 
-  /** What the storage said last of its space; null: nothing. */
+  /** The disk space that the storage last reported, or null if it has reported none. */
   get disk(): StorageSpace | null {
     return this.#disk.last;
   }
 
-  /** Something was queued: the turn's end will see to it. */
+  /** Schedules a drain at the end of this event-loop turn, to process newly queued requests. */
   wake(): void {
     this.#scheduleDrain();
   }
@@ -247,13 +266,13 @@ export class Replica {
     return this.#stop(null);
   }
 
-  /** Whoever asks to be let in has to say where it is. */
+  /** Throws if this replica is to join a cluster but has no address to put in its join request. */
   #refuseUnlessFound({ core }: Boot): void {
     const { join, ownAddress, transport } = this.#settings;
     if (join === null || ownAddress.in(core.state) !== null) return;
     throw new InvalidOptions([
-      `address: the transport listens at ${transport.address}, on every interface of this machine, and nobody could be told where ` +
-        'that is; say at which address the others reach this replica',
+      `address: the transport listens on all interfaces (${transport.address}), which is not an address that other replicas can ` +
+        'connect to; set the address at which they can reach this replica',
     ]);
   }
 
@@ -280,7 +299,11 @@ export class Replica {
     if (this.#give(give)) this.#scheduleDrain();
   }
 
-  /** @returns false where there is no core to hear it, or it broke on it. */
+  /**
+   * Feeds one input to the core.
+   *
+   * @returns false if no core is running, or if the core threw, which stops the replica.
+   */
   #give(give: (now: number, core: Raft) => void): boolean {
     if (this.#stopped !== undefined || this.#running === null) return false;
     const { core } = this.#running.boot;
@@ -293,12 +316,18 @@ export class Replica {
     return true;
   }
 
-  /** Called at the end of a turn, so what comes of it needs no other. */
+  /**
+   * The timer calls this at the end of an event-loop turn, so it drains immediately instead of waiting for
+   * another turn.
+   */
   #tick(): void {
     if (this.#give((now, core) => core.tick(now)) && !this.#drainScheduled) this.#drain();
   }
 
-  /** For an input that follows. Before it the core hears for how long the machine slept: its rights have aged. */
+  /**
+   * Returns the time for the next input to the core. First reports any jump of the wall clock, such as a
+   * suspension of the machine, because the core's leases have aged by that much.
+   */
   #now(core: Raft): number {
     const now = this.#settings.clock.now();
     const partedMs = this.#clocks.parted(now);
@@ -358,8 +387,8 @@ export class Replica {
     const { core } = running.boot;
     try {
       this.#takeEffects(running);
-      // Most state machines apply at once, and the core goes on from there. What comes of that waits for the next turn, or
-      // nothing else would have one.
+      // Most state machines apply synchronously, which gives the core new input, so take its effects once
+      // more. Any further effects wait for the next event-loop turn, so that other work is not starved.
       if (this.#drainScheduled && running === this.#running) {
         this.#drainScheduled = false;
         this.#takeEffects(running);
@@ -368,11 +397,12 @@ export class Replica {
       this.#parts.taker.look();
       running.look();
       this.#disk.announce();
-      // Whoever was told of something may have closed the node, and a timer that is set after that would stay.
+      // An event listener may have closed the node. A timer set after that would never be cleared.
       if (running !== this.#running) return;
       this.#parts.stamps.look(core.state);
       this.#timer.arm(core.deadline);
-      // They waited for leadership to be handed over, and that has just ended: this replica leads on, or another does.
+      // Queued proposals were waiting for a leader or for a leadership transfer to end. They can now be
+      // proposed, forwarded or refused.
       if (!this.#parts.queue.isEmpty && mayBeProposed(core.state)) this.#scheduleDrain();
     } catch (error) {
       this.#stopWith(error);
@@ -388,7 +418,8 @@ export class Replica {
     this.#parts.reads.flush();
     const effects = core.takeEffects();
     this.#parts.instruments.look(core.state);
-    // Addresses before messages: whoever just asked to be let in is answered in this drain.
+    // Update peer addresses before sending messages, so that a server that just asked to join can be answered
+    // in this drain.
     this.#followConfiguration(running);
     for (const effect of effects) this.#carryOut(running, effect);
   }
@@ -427,7 +458,7 @@ export class Replica {
     if (configuration !== null) this.#parts.emit('configuration-changed', { configuration });
   }
 
-  // ---- what works during a boot may ask of the loop
+  // ---- callbacks for the components of a boot
 
   #actionsFor(boot: Boot): RunningBootActions {
     const isOver = (): boolean => boot !== this.boot;
@@ -448,7 +479,7 @@ export class Replica {
     };
   }
 
-  // ---- a boot ends, and the next begins
+  // ---- ending a boot and starting the next
 
   #onStorageFailed(boot: Boot, error: unknown): void {
     if (boot !== this.boot || this.#stopped !== undefined) return;
@@ -459,8 +490,9 @@ export class Replica {
   }
 
   /**
-   * A later boot of this pair was heard: the disk was copied or went back, so what it says of votes and entries
-   * is not to be trusted. It becomes another server, which asks to be let in like any other.
+   * Wipes the storage and reopens it as a new incarnation, which must ask to join like any new server. Called
+   * when a peer has seen a higher boot number for this member identity. That means that the disk was copied
+   * or rolled back, so its votes and entries cannot be trusted.
    */
   #forget(boot: Boot): void {
     if (boot !== this.boot || this.#stopped !== undefined) return;
@@ -510,9 +542,12 @@ export class Replica {
     this.#parts.emit('storage-reopened', { boot: boot.self.boot });
   }
 
-  // ---- the end
+  // ---- shutdown
 
-  /** What the last drain sent is let out first: the others hear that they have to go on by themselves. */
+  /**
+   * Stops the replica if a stop was requested. The stop is deferred to the end of the event-loop turn, so
+   * that the last messages are sent and peers learn that they must continue without this replica.
+   */
   #stopIfDone(): void {
     const cause = this.#stopAfterDrain;
     if (cause !== null) this.#settings.clock.endOfTurn(() => this.#stopWith(cause));
@@ -539,11 +574,11 @@ export class Replica {
     this.leadership.stop(cause);
     taker.stop(new Closed(cause));
     this.#observe({ kind: 'stopped', error: cause });
-    // A user's `apply` that never settles must not keep the node from closing: it is left behind.
+    // A user's `apply` that never settles must not prevent the node from closing, so it is abandoned.
     applier.stop();
-    // At once: a boot that begins from here on would be nobody's to close.
+    // Stop reopening immediately. A storage opened after this point would never be closed.
     this.#reopener.stop();
-    // Whatever fails or hangs while closing has nothing left to lose: what resolved is durable.
+    // A failure or hang during closing cannot lose data, because every write that resolved is durable.
     const leftBehind = await unsettledAfter(this.#settings.clock, CLOSE_WITHIN_MS, {
       transport: this.#settings.transport.close(),
       storage: this.#closeStorage(boot),
@@ -552,7 +587,8 @@ export class Replica {
   }
 
   async #closeStorage(boot: Boot | null): Promise<void> {
-    // Where the node is closed by whoever hears that the storage failed, it is about to be reopened.
+    // A `storage-failed` listener may close the node just before reopening starts. Yield first so that
+    // `#reopening` is set.
     await Promise.resolve();
     await this.#reopening;
     await boot?.instance.close();

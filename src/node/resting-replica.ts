@@ -3,7 +3,11 @@ import type { Raft } from '../raft/raft.ts';
 import { presentMembers, stillness } from '../raft/rest.ts';
 import type { RestingReplica } from '../transport/contract.ts';
 
-/** @param core - null while there is none. */
+/**
+ * Creates the interface through which a host quiesces and wakes this replica.
+ *
+ * @param core - Returns the Raft core, or null while the storage is not open.
+ */
 export function restingReplica(
   { heartbeatIntervalMs, electionTimeoutMinMs }: RaftOptions,
   core: () => Raft | null,

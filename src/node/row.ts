@@ -1,16 +1,19 @@
-/** Where something stands in a `Row`. */
+/** A node of a `LinkedList`. */
 export interface Place<Value> {
   readonly value: Value;
   before: Place<Value> | null;
   after: Place<Value> | null;
 }
 
-/** Things in the order in which they came, each of which may leave at any time. Unlike a `Set` it hashes nothing and never grows a table. */
+/**
+ * A doubly linked list in insertion order, from which any node can be removed in constant time. Unlike a
+ * `Set`, it needs no hashing and never resizes a table.
+ */
 export class Row<Value> {
   #first: Place<Value> | null = null;
   #last: Place<Value> | null = null;
 
-  /** null while it is empty. */
+  /** The oldest node, or null if the list is empty. */
   get first(): Place<Value> | null {
     return this.#first;
   }
@@ -23,7 +26,10 @@ export class Row<Value> {
     return place;
   }
 
-  /** A no-op the second time. It points to nobody any more: what is old and not collected yet would keep all that came after it. */
+  /**
+   * Removes a node; removing it again is a no-op. The node's links are cleared, because a dead node in the
+   * old generation would otherwise keep all later nodes alive until the next major GC.
+   */
   leave(place: Place<Value>): void {
     const { before, after } = place;
     if (before !== null) before.after = after;

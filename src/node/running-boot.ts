@@ -21,7 +21,7 @@ export interface RunningBootSettings extends EnteringSettings {
   readonly applyStallMs: number;
 }
 
-/** What outlives a boot, and is worked with during it. */
+/** The components that survive a reopening of the storage and are used by every boot. */
 export interface RunningBootParts {
   readonly queue: Pick<ProposalQueue<unknown>, 'outgoing'>;
   readonly applier: Applier<unknown, unknown>;
@@ -30,27 +30,30 @@ export interface RunningBootParts {
   emit<Name extends keyof RaftNodeEvents>(name: Name, ...args: RaftNodeEvents[Name]): void;
 }
 
-/** What the replica's loop does for it. */
+/** Callbacks from the components of a boot into the replica's event loop. */
 export interface RunningBootActions {
-  /** The next boot has begun, or none will: what is still under way of this one means nothing any more. */
+  /** Returns true once this boot has ended. The results of its pending work must then be ignored. */
   isOver(): boolean;
-  /** A no-op once it is over. */
+  /** Feeds an input to the Raft core. Does nothing once this boot has ended. */
   input(give: (now: number, core: Raft) => void): void;
   send(envelope: Envelope): void;
   observe(observation: Observation): void;
-  /** At the end of this turn the loop looks at everything. */
+  /** Schedules a drain of the core's effects at the end of this event-loop turn. */
   wake(): void;
   storageFailed(error: unknown): void;
-  /** A later boot of this pair was heard: it has to become another server. */
+  /**
+   * Wipes the storage and restarts as a new incarnation. Called when a peer has seen a higher boot number for
+   * this member identity.
+   */
   forget(): void;
   stop(error: unknown): void;
-  /** What was sent is let out first. */
+  /** Stops the replica after the messages of the current drain have been sent. */
   stopAfterDrain(cause: Error): void;
 }
 
 /**
- * Everything that works during one boot and ends with it: the way into a cluster, the repair of the log, proposals that
- * another replica proposes, and what the core wants done with the storage and the state machine.
+ * The components that live for one boot (one opening of the storage): cluster bootstrap or join, log repair,
+ * proposal forwarding, and the runner of the core's storage and state machine effects.
  */
 export class RunningBoot {
   readonly boot: Boot;
@@ -83,10 +86,14 @@ export class RunningBoot {
     this.entering.start();
   }
 
-  /** @returns whether the envelope was none for the core, and is done with. */
+  /**
+   * Offers an incoming envelope to the components outside the Raft core.
+   *
+   * @returns true if the envelope was consumed and must not be passed to the core.
+   */
   receive(envelope: Envelope): boolean {
     return (
-      // For a host, and there is none.
+      // A host heartbeat is meant for a `RaftHost`. A node that receives one directly ignores it.
       envelope.message.kind === 'HostWord' ||
       this.entering.receive(envelope) ||
       this.forwarding.receive(envelope) ||
@@ -94,7 +101,7 @@ export class RunningBoot {
     );
   }
 
-  /** Called after every drain. */
+  /** Lets each component react to the core's new state. Called after every drain of the core's effects. */
   look(): void {
     this.entering.look();
     this.repair.look();

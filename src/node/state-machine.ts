@@ -1,55 +1,66 @@
 import type { Index, Term } from '../raft/log/entry.ts';
 
-/** What accompanies each command. Equal on every replica, so `apply` may depend on it. */
+/** The log position of a command. It is identical on every replica, so `apply` may depend on it. */
 export interface ApplyMeta {
   readonly index: Index;
   readonly term: Term;
 }
 
 /**
- * The user's replicated program. `apply` must be deterministic: the same commands in the same order give
- * the same state and results on every replica. After a restart the last snapshot is restored, and commands
- * are applied again from there, or from the start of the log where there is none, into a fresh state machine.
+ * The application state that Kontiki replicates. `apply` must be deterministic: the same commands in the same
+ * order must produce the same state and results on every replica. After a restart, a fresh state machine is
+ * restored from the latest snapshot and the later commands are applied again. Without a snapshot, the entire
+ * log is replayed.
  *
- * It is called in the async context (AsyncLocalStorage) in which the node was opened, but `query` in that of who reads.
+ * `query` runs in the async context (AsyncLocalStorage) of the caller of `read`. The other methods run in the
+ * context in which the node was opened.
  *
- * @typeParam Command - what is proposed.
- * @typeParam Result - what `apply`, and so `propose`, returns.
- * @typeParam Query - what `read` takes.
- * @typeParam Answer - what `query`, and so `read`, returns.
+ * @typeParam Command - The argument of `propose` and `apply`.
+ * @typeParam Result - The return value of `apply`, and so of `propose`.
+ * @typeParam Query - The argument of `read` and `query`.
+ * @typeParam Answer - The return value of `query`, and so of `read`.
  */
 export interface StateMachine<Command, Result, Query, Answer> {
   /**
-   * Applies one committed command. A promise delays the next command until it settles. What is returned goes to the
-   * caller as it is: nothing that later commands change.
+   * Applies one committed command. If it returns a promise, the next command waits until the promise settles.
+   * The result is passed to the caller without copying, so do not return an object that later commands
+   * modify.
    *
-   * @throws CommandRefused to refuse the command, before anything is changed. Whatever else is thrown is a defect, and
-   *   stops this replica, and every other that comes to the same command.
+   * @throws CommandRefused to refuse the command; throw it before changing any state. Any other error is
+   *   treated as a bug, and stops this replica and every other replica that reaches the same command.
    */
   apply(command: Command, meta: ApplyMeta): Result | Promise<Result>;
-  /** Answers from the present state and changes nothing. */
+  /** Answers a query from the current state. Must not change the state. */
   query(query: Query): Answer | Promise<Answer>;
   /**
-   * The state as of this call, in chunks. Called between two commands; what it returns is read while further
-   * commands are applied, and must not show them: copy, or share structure. The same state should give the same
-   * bytes on every replica, so that a broken transfer can go on from another leader.
+   * Serializes the current state as a sequence of chunks. It is called between two commands, but the chunks
+   * are read while later commands are applied and must not reflect them: copy the state, or use an immutable
+   * data structure. Equal states should produce equal bytes on every replica, so that an interrupted snapshot
+   * transfer can resume from another leader.
    *
-   * Without it no snapshot is ever taken, and the log grows for ever.
+   * Without this method no snapshot is taken, and the log grows without bound.
    */
   snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /**
-   * Replaces the whole state by a snapshot's, whatever it was. Reading `chunks` fails when the content is not
-   * what was stored; pass that on.
+   * Replaces the entire state with the content of a snapshot. Iterating `chunks` throws if the stored
+   * snapshot is corrupt; let that error propagate.
    *
-   * Without it a replica that meets a snapshot, its own or a leader's, stops with StateMachineFailed.
+   * Without this method, a replica that has to restore a snapshot, its own or the leader's, stops with
+   * `StateMachineFailed`.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): void | Promise<void>;
 }
 
-/** How commands become the bytes of log entries; the default is `msgpackCodec`. */
+/** Converts commands, or other values, to and from bytes. The default is `msgpackCodec`. */
 export interface CommandCodec<Command> {
-  /** What `decode` cannot read must not be let through: it stops every replica. @throws to whoever proposes. */
+  /**
+   * Encodes a value. Never return bytes that `decode` cannot read, because such a command stops every
+   * replica. An error thrown here rejects the call to `propose`.
+   */
   encode(command: Command): Uint8Array;
-  /** `bytes` are a Buffer of its own. @throws stops the replica, as `apply` does. */
+  /**
+   * Decodes a value. `bytes` is a `Buffer` that the codec may keep or modify. An error thrown while decoding
+   * a command is handled like an error from `apply`: it stops the replica, unless it is a `CommandRefused`.
+   */
   decode(bytes: Uint8Array): Command;
 }

@@ -1,6 +1,9 @@
 import type { Clock } from '../doors/clock.ts';
 
-/** Resolves once all of them have settled, or the time is up, with the names of those that have not. Never rejects. */
+/**
+ * Waits up to `ms` for all promises to settle, and resolves with the names of those still pending. Never
+ * rejects.
+ */
 export function unsettledAfter<Name extends string>(
   clock: Clock,
   ms: number,

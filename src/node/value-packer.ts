@@ -6,27 +6,32 @@ import { ValueRefused } from './errors.ts';
 import { holdsItself } from './holds-itself.ts';
 
 /**
- * Packs a value as MessagePack, in msgpackr's dialect, or refuses it. Written is only what every release unpacks as it
- * was, on every Node, with and without msgpackr's native part: what one replica packed all of them unpack, and what
- * they cannot read stops them all, again after each restart.
+ * Encodes a value as MessagePack with msgpackr's extensions, or refuses it. It accepts only values that every
+ * Kontiki release decodes unchanged, on every supported Node version, with or without msgpackr's native
+ * addon. Every replica must decode what one replica encoded, and an undecodable entry would stop them all,
+ * again after every restart.
  *
- * Not told apart: an object without a prototype from a plain one, one part that is there twice from two equal ones, and
- * errors by their stack.
+ * Three things are not preserved: a null prototype, the shared identity of an object that is referenced
+ * twice, and the stack of an error.
  */
 export class ValuePacker {
   readonly #writer: ByteWriter;
-  /** The way from the whole value to the part that is being packed: a key for each level. */
+  /** The path from the root value to the part being encoded, with one key per level. */
   readonly #keys: (string | number)[] = [];
   #isPacking = false;
 
-  /** @param take - memory for what is packed. Default: each its own. */
+  /** @param allocate - Allocates the output buffers. By default each value gets a separate buffer. */
   constructor(take?: TakeMemory) {
     this.#writer = new ByteWriter(take);
   }
 
-  /** Equal values give equal bytes, if their keys are in the same order. @throws ValueRefused */
+  /**
+   * Encodes a value. Equal values produce equal bytes, provided that their keys are in the same order.
+   *
+   * @throws ValueRefused if the value would not decode unchanged.
+   */
   pack(value: unknown): Buffer {
-    // A getter in the value may pack another.
+    // A getter in the value may call `pack` re-entrantly.
     if (this.#isPacking) return new ValuePacker().pack(value);
     this.#isPacking = true;
     try {
@@ -60,16 +65,17 @@ export class ValuePacker {
         else this.#object(value, depth);
         break;
       default:
-        this.#refuse(depth, `is a ${typeof value}`, 'Give data only');
+        this.#refuse(depth, `is a ${typeof value}`, 'Pass only data');
     }
   }
 
   #text(text: string, depth: number): void {
     if (text.startsWith('\uFEFF') && Buffer.byteLength(text) > 64) {
-      // msgpackr unpacks it without the mark where its native part is not installed.
-      this.#refuse(depth, 'is text that begins with a byte order mark', 'Give bytes, or text.slice(1)');
+      // Without its native addon, msgpackr drops the byte order mark when it decodes a string of this length.
+      this.#refuse(depth, 'is a string that begins with a byte order mark', 'Pass bytes or text.slice(1)');
     }
-    // End users type emoji, and programs cut what they typed: half of one becomes U+FFFD, as wherever text becomes bytes.
+    // Lone surrogates are common, because programs truncate user input in the middle of an emoji. Replace
+    // them with U+FFFD, as any UTF-8 encoder does, instead of refusing the value.
     this.#writer.text(text.isWellFormed() ? text : text.toWellFormed());
   }
 
@@ -92,10 +98,10 @@ export class ValuePacker {
 
   #object(value: object, depth: number): void {
     if (depth === DEPTH_UNUSUAL && holdsItself(value))
-      this.#refuse(depth, 'holds itself', 'Give something flatter');
+      this.#refuse(depth, 'contains a circular reference', 'Remove the cycle');
     if (depth === DEPTH_MAX) {
-      // Whoever unpacks it may have less of a stack than this thread.
-      this.#refuse(depth, `is more than ${DEPTH_MAX} levels down`, 'Give something flatter');
+      // The thread that decodes the value may have a smaller stack than this one.
+      this.#refuse(depth, `is nested more than ${DEPTH_MAX} levels deep`, 'Reduce the nesting');
     }
     const prototype: object | null = Object.getPrototypeOf(value);
     if (prototype === Object.prototype || prototype === null) this.#properties(value, depth);
@@ -113,26 +119,30 @@ export class ValuePacker {
     if (keys.length <= 0xffff) this.#writer.tagged16(0xde, keys.length);
     else this.#writer.tagged32(0xdf, keys.length);
     if (!staysDistinct(keys)) {
-      this.#refuse(depth, 'has keys that differ only in halves of characters', 'Cut text between characters');
+      this.#refuse(
+        depth,
+        'has keys that differ only in lone surrogates',
+        'Split strings at character boundaries',
+      );
     }
     for (const key of keys) {
       this.#keys[depth] = key;
-      if (key === '__proto__') this.#refuse(depth + 1, 'would set a prototype', 'Give it another name');
+      if (key === '__proto__') this.#refuse(depth + 1, 'would set a prototype', 'Rename the key');
       this.#text(key, depth + 1);
       this.#pack((value as Record<string, unknown>)[key], depth + 1);
     }
     for (const symbol of Object.getOwnPropertySymbols(value)) {
       if (!Object.prototype.propertyIsEnumerable.call(value, symbol)) continue;
-      this.#refuse(depth, `has the key ${String(symbol)}`, 'Use a text for it');
+      this.#refuse(depth, `has the key ${String(symbol)}`, 'Use a string key');
     }
   }
 
   #array(values: readonly unknown[], depth: number): void {
     const { length } = values;
     const keys = Object.keys(values);
-    // Indexes come before all others, and in order.
+    // `Object.keys` lists array indexes first and in order, so checking the count and the last key is enough.
     if (keys.length !== length || (length > 0 && keys[length - 1] !== String(length - 1))) {
-      this.#refuse(depth, 'is an array with holes, or with properties of its own', 'Give Array.from() of it');
+      this.#refuse(depth, 'is an array with holes or extra properties', 'Convert it with Array.from()');
     }
     this.#writer.array(length);
     for (let at = 0; at < length; at += 1) {
@@ -141,7 +151,10 @@ export class ValuePacker {
     }
   }
 
-  /** What else the language has: by name, so that it may be of another realm (`node:vm`, and test runners that use it). */
+  /**
+   * Encodes the other built-in types. They are recognized by constructor name, so that values from another
+   * realm also work (`node:vm`, and test runners that use it).
+   */
   #instance(value: object, depth: number, prototype: object): void {
     const type: string = prototype.constructor?.name ?? '';
     const binary = BINARY_TYPES.get(type);
@@ -164,8 +177,8 @@ export class ValuePacker {
     if (!staysDistinct(members.filter((member) => typeof member === 'string'))) {
       this.#refuse(
         depth,
-        'has members that differ only in halves of characters',
-        'Cut text between characters',
+        'has members that differ only in lone surrogates',
+        'Split strings at character boundaries',
       );
     }
     this.#mark(0x73);
@@ -176,13 +189,14 @@ export class ValuePacker {
     if (NEWER_SYNTAX.test(source)) {
       this.#refuse(
         depth,
-        'is a regular expression that an older Node cannot read',
-        'Give its source as text',
+        'is a regular expression that older Node versions cannot parse',
+        'Pass its source as a string',
       );
     }
     if (!source.isWellFormed()) {
-      // With U+FFFD in its place it would match something else, or be no pattern at all, and stop whoever unpacks it.
-      this.#refuse(depth, 'is a regular expression with half of a character', 'Escape it, as in /\\uD800/');
+      // Replacing the lone surrogate with U+FFFD would change what the pattern matches, or make it invalid
+      // and stop every replica that decodes it.
+      this.#refuse(depth, 'is a regular expression with a lone surrogate', 'Escape it, as in /\\uD800/');
     }
     this.#mark(0x78);
     this.#array([source, flags], depth);
@@ -194,7 +208,7 @@ export class ValuePacker {
     this.#writer.bytes(bytes);
   }
 
-  /** Seconds since 1970, and nanoseconds within them: in 4, 8 or 12 bytes. */
+  /** Writes a MessagePack timestamp: seconds since 1970 plus nanoseconds, in 4, 8 or 12 bytes. */
   #date(date: Date): void {
     const seconds = Math.floor(date.getTime() / 1000);
     const nanoseconds = (date.getTime() - 1000 * seconds) * 1_000_000;
@@ -215,7 +229,7 @@ export class ValuePacker {
     this.#extension(0xff, bytes);
   }
 
-  /** An extension that says of what kind the value after it is. */
+  /** Writes an extension that marks the type of the value that follows it. */
   #mark(type: number): void {
     this.#writer.tagged16(0xd4, type << 8);
   }
@@ -230,9 +244,9 @@ export class ValuePacker {
 
   #refuseInstance(value: object, depth: number, type: string): never {
     if (types.isPromise(value)) this.#refuse(depth, 'is a promise', 'Await it first');
-    if (types.isMap(value)) this.#refuse(depth, 'is a Map', 'Give an object, or an array of its entries');
-    const what = type === '' ? 'is no plain object' : `is an instance of ${type}`;
-    this.#refuse(depth, what, 'Give its data');
+    if (types.isMap(value)) this.#refuse(depth, 'is a Map', 'Pass an object or an array of its entries');
+    const what = type === '' ? 'is not a plain object' : `is an instance of ${type}`;
+    this.#refuse(depth, what, 'Pass its data as a plain object');
   }
 
   #refuse(depth: number, what: string, instead: string): never {
@@ -240,18 +254,24 @@ export class ValuePacker {
   }
 }
 
-/** A whole value that is a plain Uint8Array, as many commands are; null for any other. msgpackr gives the same, and copies twice. */
+/**
+ * A fast path for decoding a top-level `Uint8Array`, which many commands are. Returns null for any other
+ * value. msgpackr returns the same result, but copies the bytes twice.
+ */
 export function unpackedBytes(packed: Uint8Array): Uint8Array | null {
   const head = HEADS_OF_BYTES.get(packed[0] ?? 0);
   const length = head === undefined ? null : lengthOfBytes(packed, head);
   if (head === undefined || length === null) return null;
-  // In two steps it takes a quarter less than as a copy that the constructor makes.
+  // Allocating and then copying is about 25% faster than the copying constructor.
   const bytes = new Uint8Array(length);
   bytes.set(new Uint8Array(packed.buffer, packed.byteOffset + head + 2, length));
   return bytes;
 }
 
-/** null: behind a head of so many bytes stands no plain Uint8Array, or not just one. */
+/**
+ * Returns the length of the `Uint8Array` encoded after the extension header, or null if the input is not
+ * exactly one plain `Uint8Array`.
+ */
 function lengthOfBytes(packed: Uint8Array, head: number): number | null {
   if (packed[head] !== 0x74 || packed[head + 1] !== 1) return null;
   let length = 0;
@@ -259,15 +279,18 @@ function lengthOfBytes(packed: Uint8Array, head: number): number | null {
   return packed.length === head + 1 + length ? length - 1 : null;
 }
 
-/** Whether `ValuePacker` makes just these of a plain Uint8Array. */
+/** Returns whether these bytes are exactly what `ValuePacker` writes for a plain `Uint8Array`. */
 export function isPackedBytes(packed: Uint8Array): boolean {
   const head = HEADS_OF_BYTES.get(packed[0] ?? 0);
   const length = head === undefined ? null : lengthOfBytes(packed, head);
-  // The shortest head that holds the length, which counts a byte more.
+  // Require the shortest header that fits. The encoded length includes one extra byte for the array type.
   return length !== null && head === (length < 0xff ? 2 : length < 0xffff ? 3 : 5);
 }
 
-/** Of two keys that become the same text, one would be lost with its value. */
+/**
+ * Returns whether the keys remain distinct once lone surrogates are replaced. If two keys collided, one would
+ * be lost along with its value.
+ */
 function staysDistinct(keys: readonly string[]): boolean {
   if (keys.every((key) => key.isWellFormed())) return true;
   return new Set(keys.map((key) => key.toWellFormed())).size === keys.length;
@@ -284,7 +307,7 @@ function twosComplement(value: bigint, words: number): Buffer {
   return Buffer.from(digits.padStart(16 * words, '0'), 'hex');
 }
 
-/** As a program would say it. */
+/** Formats a key path in JavaScript syntax, such as `.items[3].at`. */
 function partAt(keys: readonly (string | number)[]): string {
   const steps = keys.slice(0, KEYS_SHOWN).map((key) => {
     if (typeof key === 'number') return `[${key}]`;
@@ -293,20 +316,23 @@ function partAt(keys: readonly (string | number)[]): string {
   return `${steps.join('')}${keys.length > KEYS_SHOWN ? '...' : ''}`;
 }
 
-/** Both packing and unpacking go down one call or more for each level. */
+/** The nesting limit. Encoding and decoding both use at least one stack frame per level. */
 const DEPTH_MAX = 1000;
 const DEPTH_UNUSUAL = 16;
 const BYTES: SizeTags = { in8: 0xc4, in16: 0xc5, in32: 0xc6 };
 const EXTENSION: SizeTags = { in8: 0xc7, in16: 0xc8, in32: 0xc9 };
-/** How many bytes stand before an extension's type, by the first of them. */
+/** Maps the tag of an extension to the number of header bytes before its type byte. */
 const HEADS_OF_BYTES: ReadonlyMap<number, number> = new Map([
   [EXTENSION.in8, 2],
   [EXTENSION.in16, 3],
   [EXTENSION.in32, 5],
 ]);
-/** What came after the oldest Node that is supported: modifiers, `(?i:x)`, and names that stand for two groups. */
+/**
+ * Matches RegExp syntax that the oldest supported Node version lacks: modifiers such as `(?i:x)`, and
+ * duplicate group names.
+ */
 const NEWER_SYNTAX = /(?<!\\)\(\?(?!:)[ims]*-?[ims]*:|\(\?<([^<=!>]+)>[\s\S]*\(\?<\1>/;
-/** Extensions of these lengths have tags of their own, from 0xd4 on. */
+/** The payload lengths that have a MessagePack fixext tag, in tag order from 0xd4. */
 const FIXED_LENGTHS = [1, 2, 4, 8, 16];
 const BINARY_TYPES: ReadonlyMap<string, number> = new Map([
   ['Int8Array', 0],

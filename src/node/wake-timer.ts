@@ -1,8 +1,8 @@
 import type { Clock, TimerHandle } from '../doors/clock.ts';
 
 /**
- * Wakes the event loop at the core's deadline. The deadline moves with every message, mostly later, so
- * the timer is left alone then: it fires early, finds nothing due, and is set anew.
+ * Wakes the replica at the Raft core's next deadline. The deadline moves with every message, usually later.
+ * The timer is not reset in that case: it fires early, finds nothing due, and is set again.
  */
 export class WakeTimer {
   readonly #clock: Clock;
@@ -15,7 +15,7 @@ export class WakeTimer {
     this.#wake = wake;
   }
 
-  /** Makes sure that `wake` is called no later than `deadline`; null: never. */
+  /** Ensures that `wake` is called no later than `deadline`. Does nothing if `deadline` is null. */
   arm(deadline: number | null): void {
     if (deadline === null || deadline >= this.#firesAt) return;
     this.disarm();
@@ -23,8 +23,8 @@ export class WakeTimer {
     this.#handle = this.#clock.setTimer(Math.max(0, deadline - this.#clock.now()), () => {
       this.#handle = null;
       this.#firesAt = Number.POSITIVE_INFINITY;
-      // Timers run before the sockets are read: whatever already waits there, a leader's heartbeat
-      // perhaps, is let in before a late timer is believed.
+      // Node runs timers before it polls sockets. Defer to the end of the event-loop turn, so that messages
+      // that have already arrived, such as a leader's heartbeat, are handled before the timeout.
       this.#clock.endOfTurn(this.#wake);
     });
   }

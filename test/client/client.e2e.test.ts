@@ -1,8 +1,9 @@
 import { it } from 'vitest';
 import { expectExactlyOnce, TriedCluster } from './tried-cluster.ts';
 
-// The steady client of `npm run campaign` goes through all of it, and holds the longest gap.
-it('a client process writes on while the leader is killed, and comes back elsewhere with a new certificate', async () => {
+// The steady-client test of `npm run campaign` covers the full sequence, and also checks the longest gap
+// between writes.
+it('a client process keeps writing while the leader is killed and restarts at a new address with a new certificate', async () => {
   const cluster = await TriedCluster.start(4);
   try {
     const leader = await cluster.leader();

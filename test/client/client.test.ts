@@ -28,7 +28,10 @@ function connectTo(ids: readonly string[], options = {}) {
   return client;
 }
 
-/** Notes requests, and can be cut in the place of the next answer. */
+/**
+ * Returns a `Dial` that records requests. Setting `losesAnswer` closes the connection instead of delivering
+ * the next answer.
+ */
 function lossyLink() {
   const dial: typeof nodes.network.dial = (to, hello, owner) => {
     const receive = (message: Uint8Array) => {
@@ -49,7 +52,7 @@ function lossyLink() {
 }
 
 describe('a client', () => {
-  it('proposes, reads with each consistency, and tells who leads', async () => {
+  it('proposes, reads at every consistency level, and reports the leader', async () => {
     const { leader } = await nodes.found(['a', 'b', 'c'], () => ({
       ...served(),
       raft: { clockDriftMaxRatio: 0.1 },
@@ -64,7 +67,7 @@ describe('a client', () => {
     expect(await Promise.all(reads)).toEqual([11, 11, 11]);
   });
 
-  it('is answered as well while proposals are traced, and its commands are among them', async () => {
+  it('gets its answers while proposals are traced, and its commands appear in the trace', async () => {
     const { leader } = await nodes.found(['a'], served);
     const client = connectTo(['a']);
     await client.propose(1);
@@ -80,7 +83,7 @@ describe('a client', () => {
     expect(traced).toMatchObject([{ id: 'a', entry: { index: leader.status().appliedIndex } }]);
   });
 
-  it('that knows one member finds the others, and follows the leader', async () => {
+  it('discovers the other members from one, and follows a leader change', async () => {
     const { leader, followers } = await nodes.found(['a', 'b', 'c'], served);
     const [first, second] = followers;
     if (first === undefined || second === undefined) throw new Error('no followers');
@@ -91,7 +94,7 @@ describe('a client', () => {
     expect((await client.waitForLeader()).id).not.toBe(leader.id);
   });
 
-  it('that cannot reach the leader writes and reads by way of another replica', async () => {
+  it('writes and reads through another replica when it cannot reach the leader', async () => {
     const { leader } = await nodes.found(['a', 'b', 'c'], served);
     const { dial } = nodes.network;
     const client = connectTo(['a', 'b', 'c'], {
@@ -104,14 +107,14 @@ describe('a client', () => {
     expect(await client.read('total')).toBe(5);
   });
 
-  it('has more under way than the window of its session holds', async () => {
+  it('queues the commands that exceed its session window, and applies them in order', async () => {
     await nodes.found(['a'], () => ({ ...served(), sessionWindow: 4 }));
     const client = connectTo(['a']);
     const results = await Promise.all(Array.from({ length: 50 }, () => client.propose(1)));
     expect(results).toEqual(Array.from({ length: 50 }, (_, i) => i + 1));
   });
 
-  it('sends a command as it was at the call, however long it waits', async () => {
+  it('sends a command as it was at the time of the call, even if the caller modifies it later', async () => {
     const stateMachine = { apply: (command: unknown) => command as never, query: () => 0 };
     await nodes.found(['a'], () => ({ ...served(), stateMachine }));
     const client = connectTo(['a']);
@@ -121,7 +124,7 @@ describe('a client', () => {
     expect(await proposed).toEqual({ amount: 1 });
   });
 
-  it('sends nothing that waited for the window once the signal of all is aborted', async () => {
+  it('does not send commands that were waiting for the session window when their shared signal is aborted', async () => {
     await nodes.found(['a'], () => ({ ...served(), sessionWindow: 2 }));
     const client = connectTo(['a']);
     await client.propose(0);
@@ -135,7 +138,7 @@ describe('a client', () => {
     expect(await client.propose(1)).toBe(1);
   });
 
-  it('never repeats in another session what may be applied, and opens one for those behind it', async () => {
+  it('never retries a possibly applied command in a new session, but opens one for later commands', async () => {
     const { leader } = await nodes.found(['a'], () => ({ ...served(), sessionWindow: 1, sessionsMax: 1 }));
     let losesAnswer = false;
     const dial: typeof nodes.network.dial = (to, hello, owner) => {
@@ -155,7 +158,7 @@ describe('a client', () => {
     expect(await behind).toBe(111);
   });
 
-  it('hears the refusal of the state machine, and what the cluster cannot take', async () => {
+  it("receives the state machine's refusals, and an error for oversized commands", async () => {
     class Careful extends Total {
       override apply(amount: number): number {
         if (amount < 0) throw new CommandRefused('insufficient funds', { missing: -amount });
@@ -179,7 +182,7 @@ describe('a client', () => {
     expect(await client.propose(7)).toBe(7);
   });
 
-  it('hears at once that a read makes no sense, or that its answer cannot be sent', async () => {
+  it('rejects a read with invalid options, or whose result cannot be encoded', async () => {
     const stateMachine = Object.assign(new Total(), { query: () => new Map() as never });
     await nodes.found(['a'], () => ({ ...served(), stateMachine }));
     const client = connectTo(['a']);
@@ -191,12 +194,12 @@ describe('a client', () => {
       code: 'KONTIKI_READ_FAILED',
       message: expect.stringContaining('is a Map'),
     });
-    // Whatever is wrong with a call, its promise says so.
+    // Invalid arguments reject the promise instead of throwing synchronously.
     await expect(client.read('total', null as never)).rejects.toThrow(TypeError);
     await expect(client.propose(1, null as never)).rejects.toThrow(TypeError);
   });
 
-  it("may have commands whose memory the nodes' state machine gives away", async () => {
+  it('works with a state machine that transfers the ArrayBuffer of each command', async () => {
     const codec = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes } as never;
     const applied: string[] = [];
     const apply = (command: Uint8Array) => {
@@ -211,7 +214,7 @@ describe('a client', () => {
     expect(applied).toEqual(commands);
   });
 
-  it('goes on in another session where its own is forgotten', async () => {
+  it('opens a new session when its session was evicted', async () => {
     const { leader } = await nodes.found(['a'], () => ({ ...served(), sessionsMax: 1 }));
     const client = connectTo(['a']);
     expect(await client.propose(1)).toBe(1);
@@ -219,7 +222,7 @@ describe('a client', () => {
     expect(await client.propose(1)).toBe(2);
   });
 
-  it('that is closed hears so, also while its session is forgotten', async () => {
+  it('rejects a pending command with Closed when it is closed, even if its session was evicted', async () => {
     const { leader } = await nodes.found(['a'], () => ({ ...served(), sessionsMax: 1 }));
     const client = connectTo(['a']);
     await client.propose(1);
@@ -229,7 +232,7 @@ describe('a client', () => {
     await expect(proposed).rejects.toMatchObject({ code: 'KONTIKI_CLOSED' });
   });
 
-  it('hears that a read has no answer, and never that its outcome is unknown', async () => {
+  it('fails an unanswered read with ReadFailed, never with OutcomeUnknown', async () => {
     const { leader } = await nodes.found(['a'], () => ({
       ...served(),
       stateMachine: { apply: () => 0, query: () => new Promise<number>(() => {}) },
@@ -242,7 +245,7 @@ describe('a client', () => {
     await expect(read).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED', outcomeKnown: true });
   });
 
-  it('is not told to propose again what was applied, though its result is lost', async () => {
+  it('reports a command whose result cannot be sent as applied, so that the caller does not propose it again', async () => {
     const stateMachine = { apply: () => new Map() as never, query: () => 0 };
     await nodes.found(['a'], () => ({ ...served(), stateMachine }));
     const outcome = {
@@ -256,7 +259,7 @@ describe('a client', () => {
     });
   });
 
-  it('hears that the result is lost from a retry too, and gets nothing that is only like it', async () => {
+  it('gets result-dropped on a retry too, never a lossy copy of the result', async () => {
     const stateMachine = { apply: (n: number) => (n === 0 ? 0 : (new Map() as never)), query: () => 0 };
     await nodes.found(['a'], () => ({ ...served(), stateMachine }));
     const link = lossyLink();
@@ -270,7 +273,7 @@ describe('a client', () => {
   it.each([
     ['details', new CommandRefused('no', new Map())],
     ['a message', new CommandRefused(`\uFEFF${'no '.repeat(30)}`)],
-  ])('hears of a refusal with %s that cannot be kept, from a retry too', async (_what, refusal) => {
+  ])('receives a refusal with %s that cannot be stored, on a retry too', async (_what, refusal) => {
     const apply = (n: number) => (n === 0 ? 0 : (Promise.reject(refusal) as never));
     await nodes.found(['a'], () => ({ ...served(), stateMachine: { apply, query: () => 0 } }));
     const link = lossyLink();
@@ -284,7 +287,7 @@ describe('a client', () => {
     }
   });
 
-  it('gives a command that waited long for room in the session the time that is left', async () => {
+  it('sends only the remaining timeout with a command that waited long for the session window', async () => {
     const apply = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms, 0)) as never;
     await nodes.found(['a'], () => ({
       ...served(),
@@ -297,7 +300,7 @@ describe('a client', () => {
     expect(link.sent.at(-1)?.head.timeoutMs).toBeLessThan(8010);
   });
 
-  it('gives a retry the time that is left', async () => {
+  it('sends only the remaining timeout with a retry', async () => {
     const query = () => new Promise<number>((resolve) => setTimeout(resolve, 50, 0));
     await nodes.found(['a'], () => ({ ...served(), stateMachine: { apply: () => 0, query } }));
     const link = lossyLink();
@@ -310,14 +313,14 @@ describe('a client', () => {
     expect(second).toBeLessThan(8960);
   });
 
-  it('hears of a command that it gave up before, as on a node, that it was dropped', async () => {
+  it('fails a call with an already aborted signal with the same errors as a node', async () => {
     const client = connectTo(['a']);
     const signal = AbortSignal.abort();
     await expect(client.propose(1, { signal })).rejects.toMatchObject({ code: 'KONTIKI_PROPOSAL_DROPPED' });
     await expect(client.read('total', { signal })).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });
   });
 
-  it('is told in plain words why nobody serves it', async () => {
+  it('explains for each member why it cannot be used', async () => {
     await nodes.found(['a']);
     const client = connectTo(['a', 'b'], { requestTimeoutMs: 50 });
     await expect(client.propose(1)).rejects.toMatchObject({
@@ -328,7 +331,7 @@ describe('a client', () => {
     await expect(client.waitForLeader()).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });
   });
 
-  it('that is closed ends what it has under way, and its session', async () => {
+  it('closes its session when it is closed, and refuses later calls', async () => {
     const { leader } = await nodes.found(['a'], served);
     const client = connectTo(['a']);
     await client.propose(1);

@@ -9,7 +9,10 @@ const member = (id: string) => ({ id, address: id });
 
 type News = Pick<ClusterNews, 'members' | 'membersSince'> & Partial<ClusterNews>;
 
-/** A client that knows `a` and `b`, and hears what they are made to say. */
+/**
+ * Creates a view of members `a` and `b`. The returned `sendUpdate` delivers a topology update from either of
+ * them.
+ */
 function listening() {
   const owners = new Map<string, DialOwner>();
   let dialled = 0;
@@ -23,7 +26,7 @@ function listening() {
       reconnectToMs: 1000,
       dial: ({ id }, _, owner) => {
         dialled += 1;
-        if (dialled > 10) throw new Error(`${id} is dialled again and again`);
+        if (dialled > 10) throw new Error(`${id} was dialled too many times`);
         owners.set(id, owner);
         return { queuedBytes: 0, send: () => {}, close: (reason) => owner.closed(reason) };
       },
@@ -37,7 +40,7 @@ function listening() {
   return { view, say, dialled: () => dialled };
 }
 
-it('a member that is the first to say that it was removed is left, whatever the others still say', () => {
+it('a client drops a member that is the first to report its own removal, although other replicas still list it', () => {
   const { view, say, dialled } = listening();
   say('b', { members: [member('a'), member('b')], membersSince: 1 });
   say('a', { members: [member('b')], membersSince: 2 });
@@ -47,7 +50,7 @@ it('a member that is the first to say that it was removed is left, whatever the 
   view.close();
 });
 
-it('a leader that does not say itself that it leads is asked by way of one that hears it', () => {
+it('a client routes through a follower until the leader itself reports its leadership of the term', () => {
   const { view, say } = listening();
   const news = { members: [member('a'), member('b')], membersSince: 1 };
   say('a', news);

@@ -7,7 +7,7 @@ beforeEach(() => {
 });
 afterEach(() => cluster.close());
 
-it('a client proposes and reads over TCP, much of it at a time', async () => {
+it('a client makes many concurrent proposals and reads over TCP', async () => {
   await cluster.openAlone('a');
   const client = cluster.connect();
   const results = await Promise.all(Array.from({ length: 300 }, () => client.propose(1)));
@@ -15,7 +15,7 @@ it('a client proposes and reads over TCP, much of it at a time', async () => {
   expect(await Promise.all([client.read('total'), client.read('total')])).toEqual([300, 300]);
 });
 
-it('a node that was not asked to serves no clients, and says how it would', async () => {
+it('a node opened without serveClients refuses clients, and the error names the option', async () => {
   await cluster.openAlone('a', {}, { serveClients: false });
   const client = cluster.connect({ requestTimeoutMs: 100 });
   await expect(client.read('total')).rejects.toThrow(/its node has to be opened with `serveClients: true`/);

@@ -17,8 +17,8 @@ afterEach(async () => {
   await cluster.close();
 });
 
-describe('on encrypted links', () => {
-  it('a client proposes and reads with a certificate that names nobody', async () => {
+describe('over TLS', () => {
+  it('a client can propose and read with a certificate that names no replica', async () => {
     await cluster.openAlone('n1', { tls: certificateOf('n1') });
     const client = cluster.connect({ tls: certificateOf('client') });
     expect(await client.propose(5)).toBe(5);
@@ -26,10 +26,10 @@ describe('on encrypted links', () => {
   });
 
   it.each([
-    ['without one', undefined, /only encrypted connections are taken: both sides need `tls`/],
-    ['with one of another authority', certificateOf('strange-client'), /n1 at/],
-    ['with that of a member', certificateOf('n2'), /is not that of a client: it has DNS:n2/],
-  ])('nobody does %s, and is told why', async (_, tls, why) => {
+    ['without a certificate', undefined, /only encrypted connections are taken: both sides need `tls`/],
+    ['with a certificate from another authority', certificateOf('strange-client'), /n1 at/],
+    ["with a member's certificate", certificateOf('n2'), /is not that of a client: it has DNS:n2/],
+  ])('a client %s is refused, and the error says why', async (_, tls, why) => {
     const { node } = await cluster.openAlone('n1', { tls: certificateOf('n1') });
     const client = cluster.connect({ tls, requestTimeoutMs: 300 });
     await expect(client.propose(5)).rejects.toThrow(why);
@@ -37,27 +37,25 @@ describe('on encrypted links', () => {
     expect(node.status()).toMatchObject({ sessions: 0, newcomers: [] });
   });
 
-  it('a client takes nobody for a replica who has not its certificate', async () => {
+  it("a client refuses a replica that presents another replica's certificate", async () => {
     await cluster.openAlone('n1', { tls: certificateOf('n2') });
     const client = cluster.connect({ tls: certificateOf('client'), requestTimeoutMs: 300 });
     await expect(client.propose(5)).rejects.toThrow(/the certificate there is not that of n1/);
   });
 
   it.each([
-    ['by its names', {}, 'client', 'client: it has no alternative name'],
-    [
-      'where a function says who is one',
-      { isClient: isOfClients },
-      'n2',
-      'is that of a client, and not of n2',
-    ],
-  ] as const)('a client never speaks as a replica: %s', async (_, rights, holder, why) => {
-    const n1 = await world.open('n1', { tls: { ...certificateOf('n1'), ...rights } });
-    const id = holder === 'client' ? 'client' : 'n2';
-    const other = await world.open(id, { tls: certificateOf(holder) });
-    other.know(n1);
-    expect(await n1.hears('refused')).toMatchObject({ peer: id, reason: 'not-trusted' });
-    expect((await n1.hears('refused')).message).toContain(why);
-    expect(n1.received).toEqual([]);
-  });
+    ['when identified by its names', {}, 'client', 'client: it has no alternative name'],
+    ['when identified by isClient', { isClient: isOfClients }, 'n2', 'is that of a client, and not of n2'],
+  ] as const)(
+    'a client certificate cannot be used to connect as a replica, %s',
+    async (_, rights, holder, why) => {
+      const n1 = await world.open('n1', { tls: { ...certificateOf('n1'), ...rights } });
+      const id = holder === 'client' ? 'client' : 'n2';
+      const other = await world.open(id, { tls: certificateOf(holder) });
+      other.know(n1);
+      expect(await n1.hears('refused')).toMatchObject({ peer: id, reason: 'not-trusted' });
+      expect((await n1.hears('refused')).message).toContain(why);
+      expect(n1.received).toEqual([]);
+    },
+  );
 });

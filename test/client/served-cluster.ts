@@ -4,12 +4,12 @@ import { memoryStorage } from '../../src/storage/index.ts';
 import { type TcpTransportOptions, tcpTransport } from '../../src/transport/index.ts';
 import { type Node, type Options, Total } from '../node/nodes.ts';
 
-/** Nodes that serve clients over TCP, and their clients. */
+/** Opens and closes nodes that serve clients over TCP, and their clients. */
 export class ServedCluster {
   readonly members: { id: string; address: string }[] = [];
   readonly #closers: (() => Promise<void>)[] = [];
 
-  /** A cluster of one. */
+  /** Opens a single-node cluster. */
   async openAlone(
     id: string,
     links: Partial<TcpTransportOptions> = {},
@@ -42,7 +42,7 @@ export class ServedCluster {
     return client;
   }
 
-  /** Clients before whom they use. */
+  /** Closes everything in reverse order, so that clients close before their nodes. */
   async close(): Promise<void> {
     for (const close of this.#closers.splice(0).reverse()) await close();
   }

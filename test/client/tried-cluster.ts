@@ -12,32 +12,35 @@ import { certificateOf } from '../transport/certificates.ts';
 const IDS = ['n1', 'n2', 'n3'] as const;
 type Id = (typeof IDS)[number];
 
-/** What the client process says at its end. */
+/** The final report of the client process. */
 export interface Told {
-  /** Of each writer, the last number that was acknowledged. */
+  /** The last acknowledged number of each writer. */
   readonly acknowledged: Readonly<Record<string, number>>;
   readonly failures: readonly string[];
-  /** What the cluster has: all numbers up to `applied`, once; and how many came besides. */
-  readonly applied: Readonly<Record<string, { readonly applied: number; readonly astray: number }>>;
+  /**
+   * The cluster's state for each writer: the last number applied in sequence, and how many arrived out of
+   * sequence.
+   */
+  readonly applied: Readonly<Record<string, { readonly applied: number; readonly outOfOrder: number }>>;
 }
 
-/** Each acknowledged write is there exactly once, and nothing else is. */
+/** Asserts that every acknowledged write was applied exactly once, and that nothing else was applied. */
 export function expectExactlyOnce({ acknowledged, applied, failures }: Told): void {
   expect(failures).toEqual([]);
   const once = Object.entries(acknowledged).map(([writer, number]) => [
     writer,
-    { applied: number, astray: 0 },
+    { applied: number, outOfOrder: 0 },
   ]);
   expect(applied).toEqual(Object.fromEntries(once));
 }
 
-/** Three replica processes with encrypted links, and a client process that writes all the while. */
+/** Three replica processes connected over TLS, and a client process that writes continuously. */
 export class TriedCluster {
   readonly #directory = mkdtempSync(join(tmpdir(), 'kontiki-client-'));
   readonly #replicas = new Map<Id, ChildProcess>();
   #members: { id: string; address: string }[] = [];
   #writer: ChildProcess | null = null;
-  /** Of this process, to know who leads. */
+  /** A client in the test process, used to find the leader. */
   #observer: Client<never, unknown, void, unknown> | null = null;
 
   static async start(writers: number): Promise<TriedCluster> {
@@ -58,11 +61,11 @@ export class TriedCluster {
   async leader(): Promise<Id> {
     const leader = await this.#observer?.waitForLeader({ timeoutMs: 30_000 });
     const id = IDS.find((one) => one === leader?.id);
-    if (id === undefined) throw new Error(`${leader?.id} leads`);
+    if (id === undefined) throw new Error(`unexpected leader ${leader?.id}`);
     return id;
   }
 
-  /** Resolves once it is ready to stand in for another. */
+  /** Starts a replica process, and resolves once its `ready()` has resolved. */
   async open(id: Id): Promise<void> {
     const { address = '' } = this.#members.find((one) => one.id === id) ?? {};
     const replica = this.#fork('replica', [JSON.stringify(this.#members)], [id, address]);
@@ -72,20 +75,20 @@ export class TriedCluster {
 
   async stop(id: Id, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     const replica = this.#replicas.get(id);
-    if (replica === undefined) throw new Error(`${id} does not run`);
+    if (replica === undefined) throw new Error(`${id} is not running`);
     const ended = once(replica, 'exit');
     replica.kill(signal);
     await ended;
   }
 
-  /** From its next start on it listens elsewhere. */
+  /** Assigns the replica a new port, which it uses from its next start. */
   async move(id: Id): Promise<void> {
     const [port] = await freePorts(1);
     const moved = { id, address: `127.0.0.1:${port}` };
     this.#members = this.#members.map((one) => (one.id === id ? moved : one));
   }
 
-  /** One after the other; whoever comes back is ready before the next one goes. */
+  /** Performs a rolling restart: each replica is ready again before the next one is stopped. */
   async restartAll({ isMoved }: { readonly isMoved: boolean }): Promise<void> {
     for (const id of IDS) {
       await this.stop(id, 'SIGTERM');
@@ -100,12 +103,12 @@ export class TriedCluster {
     }
   }
 
-  /** For how long the client had no acknowledgement at all since this was asked last; milliseconds. */
+  /** Returns the client's longest gap between acknowledgements since the previous call, in milliseconds. */
   longestGapMs(): Promise<number> {
     return this.#ask('gap');
   }
 
-  /** The client writes no more, and reads what there is. */
+  /** Stops the client's writes, and returns its report with the cluster's final state. */
   outcome(): Promise<Told> {
     return this.#ask('stop');
   }
@@ -118,7 +121,7 @@ export class TriedCluster {
 
   async #ask<Answer>(what: 'gap' | 'stop'): Promise<Answer> {
     const writer = this.#writer;
-    if (writer === null) throw new Error('nobody writes');
+    if (writer === null) throw new Error('the client process is not running');
     const answered = once(writer, 'message') as Promise<[Answer]>;
     writer.send(what);
     return (await answered)[0];

@@ -3,7 +3,10 @@ import { expect, it } from 'vitest';
 
 const dist = new URL('../../dist/', import.meta.url);
 
-/** The built modules that come with this one; types are gone from them. */
+/**
+ * Returns the built modules that `entry` imports, transitively. The build has already removed type-only
+ * imports.
+ */
 function loadedWith(entry: string): Set<string> {
   const loaded = new Set<string>();
   const load = (url: URL): void => {
@@ -18,7 +21,7 @@ function loadedWith(entry: string): Set<string> {
   return loaded;
 }
 
-it('the client loads neither a storage, nor the lab, nor the node', () => {
+it('importing the client loads no storage, lab or node modules', () => {
   const loaded = [...loadedWith('src/client/index.js')];
   expect(loaded).toContain('src/client/client.js');
   expect(loaded.filter((path) => /^(lab|src\/(storage|host|adapters))\//.test(path))).toEqual([]);

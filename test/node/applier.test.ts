@@ -34,8 +34,8 @@ function applierOf(apply: (text: string) => unknown, clock = new ManualClock()) 
   return { applier, order };
 }
 
-describe('applying', () => {
-  it('is synchronous as long as the state machine is, and passes over entries that are no commands', () => {
+describe('Applier.apply', () => {
+  it('runs synchronously with a synchronous state machine, and skips entries that are not commands', () => {
     const { applier, order } = applierOf((text) => text.toUpperCase());
     const outcome = applier.apply([command(1, 'a'), { kind: 'noop', index: 2, term: 1 }, command(3, 'c')]);
     expect(outcome).toBeUndefined();
@@ -43,7 +43,7 @@ describe('applying', () => {
     expect(applier.appliedIndex).toBe(3);
   });
 
-  it('lets others have their turn when the state machine takes long, and goes on after it', async () => {
+  it('yields to the event loop when the state machine is slow, then continues', async () => {
     const clock = new ManualClock();
     const { applier, order } = applierOf((text) => {
       clock.advance(4);
@@ -57,7 +57,7 @@ describe('applying', () => {
     await outcome;
   });
 
-  it('does so too where the state machine is asynchronous, and waits for nothing', async () => {
+  it('also yields when an asynchronous state machine resolves immediately', async () => {
     const clock = new ManualClock();
     const { applier, order } = applierOf(async (text) => {
       clock.advance(4);
@@ -71,7 +71,7 @@ describe('applying', () => {
     expect(order).toEqual(['1=a', '2=b', '3=c', '4=d', '5=e']);
   });
 
-  it('fails as ever at an entry that comes in a later turn', async () => {
+  it('reports a failure on an entry that is applied in a later event-loop turn', async () => {
     const clock = new ManualClock();
     const { applier } = applierOf((text) => {
       clock.advance(10);
@@ -84,7 +84,7 @@ describe('applying', () => {
     expect(applier.appliedIndex).toBe(1);
   });
 
-  it('keeps order when the state machine answers late', async () => {
+  it('keeps entries in order when the state machine is asynchronous', async () => {
     const { applier, order } = applierOf((text) =>
       text === 'slow' ? new Promise((resolve) => setImmediate(() => resolve(text))) : text,
     );
@@ -95,7 +95,7 @@ describe('applying', () => {
     await applier.idle();
   });
 
-  it('stops at an entry the state machine throws on, names it, and has not applied it', () => {
+  it('stops at an entry on which the state machine throws, names it, and does not count it as applied', () => {
     const { applier } = applierOf((text) => {
       if (text === 'bad') throw new Error('cannot');
       return text;
@@ -106,21 +106,25 @@ describe('applying', () => {
     expect(applier.appliedIndex).toBe(1);
   });
 
-  it('rejects when a promise of the state machine does', async () => {
+  it('rejects when the state machine rejects', async () => {
     const { applier } = applierOf(() => Promise.reject(new Error('later')));
     await expect(applier.apply([command(1, 'x')])).rejects.toBeInstanceOf(StateMachineFailed);
     await applier.idle();
     expect(applier.appliedIndex).toBe(0);
   });
 
-  it('refuses a gap, and an entry twice', () => {
+  it('throws on a skipped or repeated entry', () => {
     const { applier } = applierOf((text) => text);
     applier.apply([command(1, 'a')]);
-    expect(() => applier.apply([command(1, 'a')])).toThrow(/entry 1 was to be applied after entry 1/);
-    expect(() => applier.apply([command(3, 'c')])).toThrow(/entry 3 was to be applied after entry 1/);
+    expect(() => applier.apply([command(1, 'a')])).toThrow(
+      /entry 1 is out of order: the last applied entry is 1/,
+    );
+    expect(() => applier.apply([command(3, 'c')])).toThrow(
+      /entry 3 is out of order: the last applied entry is 1/,
+    );
   });
 
-  it('stops after the entry under way, and waits for it no longer', async () => {
+  it('applies nothing after the current entry once stopped, and idle() does not wait for that entry', async () => {
     let settle: (value: string) => void = () => {};
     const { applier, order } = applierOf(() => new Promise<string>((resolve) => (settle = resolve)));
     const outcome = applier.apply([command(1, 'a'), command(2, 'b')]);
@@ -132,14 +136,14 @@ describe('applying', () => {
     expect(order).toEqual(['1=late']);
   });
 
-  it('counts bytes that are no command as a failure of the state machine', () => {
+  it('treats an undecodable command as a state machine failure', () => {
     const { applier } = applierOf((text) => text);
     const garbage: Entry = { kind: 'command', index: 1, term: 1, payload: new Uint8Array([0xdb, 0x00]) };
     expect(() => applier.apply([garbage])).toThrow(StateMachineFailed);
   });
 });
 
-describe('restoring', () => {
+describe('Applier.restore', () => {
   const meta: SnapshotMeta = {
     index: 7,
     term: 2,
@@ -169,7 +173,7 @@ describe('restoring', () => {
     );
   }
 
-  it('gives the state machine the whole content, and goes on after its index', async () => {
+  it('passes the entire snapshot to the state machine, and continues after its index', async () => {
     let text = '';
     const applier = restoring(async (chunks) => {
       for await (const chunk of chunks) text += Buffer.from(chunk).toString();
@@ -182,14 +186,14 @@ describe('restoring', () => {
     expect(applier.appliedIndex).toBe(8);
   });
 
-  it('is a failure of the state machine when it throws, or has no way to', async () => {
+  it('fails with StateMachineFailed when restore() throws or is missing', async () => {
     const throwing = restoring(() => Promise.reject(new Error('cannot')));
     await expect(throwing.restore(meta, stored('state'))).rejects.toBeInstanceOf(StateMachineFailed);
     await expect(restoring().restore(meta, stored('state'))).rejects.toThrow(/has no restore\(\)/);
     expect(throwing.appliedIndex).toBe(0);
   });
 
-  it('is a failure of the storage when the content is damaged, whatever the state machine made of it', async () => {
+  it('fails with a storage error when the snapshot is corrupt, even if the state machine ignores or wraps the error', async () => {
     const careless = restoring(() => {});
     await expect(careless.restore(meta, stored('stale'))).rejects.toBeInstanceOf(StorageRefused);
     const wrapping = restoring(async (chunks) => {
@@ -203,7 +207,7 @@ describe('restoring', () => {
     expect([careless.appliedIndex, wrapping.appliedIndex]).toEqual([0, 0]);
   });
 
-  it('takes damage to the head for damage, not for another version', async () => {
+  it('reports a corrupt snapshot header as damage, not as a different format version', async () => {
     const bytes = Buffer.concat([emptyHead, Buffer.from('state')]);
     bytes.writeUInt8(9, 4);
     const read = async (_: unknown, { offset, length }: { offset: number; length: number }) =>
@@ -215,7 +219,7 @@ describe('restoring', () => {
     await expect(other).rejects.toMatchObject({ reason: 'other-format' });
   });
 
-  it('that failed part way leaves the state that of no entry until one succeeds', async () => {
+  it('marks the state as torn after a partial restore, until a restore succeeds', async () => {
     const applier = restoring(async (chunks) => {
       for await (const _ of chunks);
     });
@@ -237,7 +241,7 @@ describe('restoring', () => {
     expect([applier.isTorn, applier.midCommand, applier.appliedIndex]).toEqual([false, false, 7]);
   });
 
-  it('that never settles does not keep anybody waiting once it is stopped', async () => {
+  it('resolves once the applier is stopped, even if restore() never settles', async () => {
     const applier = restoring(() => new Promise(() => {}));
     const outcome = applier.restore(meta, stored('state'));
     applier.stop();

@@ -8,7 +8,7 @@ afterEach(() => nodes.close());
 
 const who = new AsyncLocalStorage<string>();
 
-/** Notes as whom each of its parts is called. */
+/** Records the async context in which each of its methods is called. */
 class Noting extends Total {
   readonly seen = new Set<string>();
   readonly #isSlow: boolean;
@@ -35,10 +35,10 @@ class Noting extends Total {
 }
 
 it.each([false, true])(
-  'a node works in the context in which it was opened, and answers a query in that of who asks (slowly: %s)',
+  "a node runs in the async context in which it was opened, but runs a query in the reader's context (async apply: %s)",
   async (isSlow) => {
     const stateMachine = new Noting(isSlow);
-    // Alone, it does nothing but what it is asked for.
+    // A single node has no background traffic, so all of its work is triggered by the calls below.
     const node = await who.run('the program', () =>
       nodes.open({
         id: 'n1',

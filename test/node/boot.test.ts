@@ -18,7 +18,10 @@ import { emptyHead } from './sessions/snapshot-bytes.ts';
 
 const at = (index: number) => ({ index, term: 1, configuration: emptyConfiguration });
 
-/** A state machine at entry `applied`, into which a later snapshot was restored but for its end. */
+/**
+ * Returns a state machine that applied `applied` entries and then failed part way through restoring a later
+ * snapshot.
+ */
 async function tornAfter(applied: number) {
   const machine = {
     state: 'none',
@@ -65,9 +68,9 @@ async function storageWithSnapshotAt(index: number) {
   return storage;
 }
 
-describe('a storage that is reopened while the state machine holds a part of a snapshot', () => {
+describe('reopening the storage after an incomplete snapshot restore', () => {
   it.each([3, 5, 9])(
-    'restores it from the latest one, of entry %i, wherever it was before',
+    'restores the state machine from the latest snapshot (at entry %i), whatever its applied index',
     async (index) => {
       const { machine, applier } = await tornAfter(5);
       const boot = await openBoot(await storageWithSnapshotAt(index), settings, applier, null);
@@ -82,14 +85,14 @@ describe('a storage that is reopened while the state machine holds a part of a s
     },
   );
 
-  it('stops without any, and leaves the storage closed', async () => {
+  it('fails if there is no snapshot, and leaves the storage closed', async () => {
     const { applier } = await tornAfter(5);
     const storage = memoryStorage();
     await expect(openBoot(storage, settings, applier, null)).rejects.toBeInstanceOf(StateMachineFailed);
     await (await storage.open({ id: 'n1' })).close();
   });
 
-  it('is retired when the cluster forgot the replica whose state that was', async () => {
+  it('throws Retired if the incarnation that the state belongs to is being wiped', async () => {
     const { applier } = await tornAfter(0);
     const storage = await storageWithSnapshotAt(3);
     const instance = await storage.open({ id: 'n1' });
@@ -99,8 +102,8 @@ describe('a storage that is reopened while the state machine holds a part of a s
   });
 });
 
-describe('a storage that is reopened while the state machine is whole', () => {
-  it('leaves it alone unless the snapshot is ahead of it', async () => {
+describe('reopening the storage with a consistent state machine', () => {
+  it('restores the state machine only if the snapshot is ahead of it', async () => {
     for (const [index, restored] of [
       [4, null],
       [5, null],
@@ -117,11 +120,14 @@ describe('a storage that is reopened while the state machine is whole', () => {
   });
 });
 
-describe('a damaged log', () => {
+describe('opening a damaged log', () => {
   const clusterId = '00000000000000cc';
   const stranger = '00000000000000bb';
 
-  /** Entry 1 lists these voters, and a second list follows as entry 4, if given; 5 entries, of which some are lost. */
+  /**
+   * Creates a log of 5 entries and loses the given ranges. Entry 1 lists the `first` voters, and entry 4 the
+   * `second`, if given.
+   */
   async function damaged(
     lists: { readonly first: readonly string[]; readonly second?: readonly string[] },
     ...lost: { from: number; to: number }[]
@@ -177,7 +183,7 @@ describe('a damaged log', () => {
     }
   };
 
-  it('of the only voter is refused, with what is lost and what to do, and stays as it is', async () => {
+  it('is refused on the only voter, says what is lost and what to do, and leaves the log unchanged', async () => {
     const storage = await damaged({ first: ['n1'] }, { from: 3, to: 3 });
     for (let again = 0; again < 2; again += 1) {
       expect(await opened(storage)).toMatch(
@@ -192,10 +198,10 @@ describe('a damaged log', () => {
   });
 
   it.each<[string, string, Parameters<typeof damaged>, Partial<Record<'bootstrap' | 'join', string[]>>]>([
-    ['of one voter of two', 'opened', [{ first: ['n1', 'n2'] }, { from: 3, to: 3 }], {}],
-    ['of one that is no voter', 'opened', [{ first: ['n2'] }, { from: 3, to: 3 }], {}],
+    ['on one of two voters', 'opened', [{ first: ['n1', 'n2'] }, { from: 3, to: 3 }], {}],
+    ['on a replica that is not a voter', 'opened', [{ first: ['n2'] }, { from: 3, to: 3 }], {}],
     [
-      'of one that was alone once',
+      'on a replica that used to be the only voter',
       'opened',
       [
         { first: ['n1'], second: ['n1', 'n2'] },
@@ -204,7 +210,7 @@ describe('a damaged log', () => {
       {},
     ],
     [
-      'of one that is alone by now',
+      'on a replica that has become the only voter',
       'damaged',
       [
         { first: ['n1', 'n2'], second: ['n1'] },
@@ -213,36 +219,36 @@ describe('a damaged log', () => {
       {},
     ],
     [
-      'whose first entry is lost, of one that founded the cluster alone',
+      'with the first entry lost, on a replica that bootstrapped the cluster alone',
       'damaged',
       [{ first: ['n1'] }, { from: 1, to: 1 }],
       { bootstrap: ['n1'] },
     ],
     [
-      'whose first entry is lost, of one that was listed with another',
+      'with the first entry lost, on a replica that bootstrapped with another',
       'opened',
       [{ first: ['n1', 'n2'] }, { from: 1, to: 1 }],
       { bootstrap: ['n1', 'n2'] },
     ],
     [
-      'whose first entry is lost, of one that joined',
+      'with the first entry lost, on a replica that joined',
       'opened',
       [{ first: ['n1', 'n2'] }, { from: 1, to: 1 }],
       { join: ['n2'] },
     ],
-    ['that is whole after all', 'opened', [{ first: ['n1'] }], {}],
-  ])('%s is %s', async (_what, outcome, [lists, ...lost], named) => {
+    ['with nothing lost, on the only voter', 'opened', [{ first: ['n1'] }], {}],
+  ])('%s has the outcome "%s"', async (_what, outcome, [lists, ...lost], named) => {
     const listOf = (ids: string[] | undefined) => ids?.map((id) => ({ id, address: id })) ?? null;
     const storage = await damaged(lists, ...lost);
     const others = { bootstrap: listOf(named.bootstrap), join: listOf(named.join) };
     expect(await opened(storage, others)).toMatch(new RegExp(`^${outcome}`));
   });
 
-  it('whose place a snapshot takes is opened when that lists others', async () => {
+  it('succeeds if a snapshot supersedes the log and lists other voters', async () => {
     const storage = await damaged({ first: ['n1'], second: ['n1'] }, { from: 5, to: 5 });
     const instance = await storage.open({ id: 'n1' });
     const { incarnation } = instance.identity;
-    // Entry 3 of the log is another one, so it is the snapshot's membership that is in force.
+    // The snapshot conflicts with entry 3 of the log, so the snapshot's configuration takes effect.
     const configuration = {
       ...emptyConfiguration,
       id: '3.2',

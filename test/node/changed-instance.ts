@@ -1,10 +1,10 @@
 import type { LogStorage, SnapshotStorage, StorageInstance } from '../../src/storage/contract.ts';
 
-/** One open of a storage whose logs, or snapshots, are another's where a test says so. */
+/** Wraps an open storage instance so that a test can override methods of its logs and snapshot stores. */
 export function changedInstance(
   instance: StorageInstance,
   change: {
-    /** In place of what the log does. */
+    /** Returns the log methods to override. */
     log?(log: LogStorage): Partial<LogStorage> | Promise<Partial<LogStorage>>;
     snapshots?(snapshots: SnapshotStorage): Partial<SnapshotStorage>;
     closes?(): void;

@@ -4,8 +4,8 @@ import { nodeRandom } from '../../src/doors/node-random.ts';
 import { ClockWatch } from '../../src/node/clock-watch.ts';
 import { Nodes } from './nodes.ts';
 
-describe('two clocks of a machine', () => {
-  it('are compared with when they last parted, so that many short sleeps do not pass for none', () => {
+describe('ClockWatch', () => {
+  it('measures from the last reported divergence, so that many short suspensions add up', () => {
     const clock = { ...nodeClock(), now: () => 0, wall: () => 100 };
     const watch = new ClockWatch(clock);
     const told = [
@@ -29,9 +29,12 @@ beforeEach(() => {
 });
 afterEach(() => nodes.close());
 
-describe('a leader whose machine slept', () => {
+describe('a leader whose machine was suspended', () => {
   const slept = { forMs: 0 };
-  /** Its monotonic clock stands still meanwhile, so only the wall clock tells. */
+  /**
+   * A clock whose wall time jumps ahead by `slept.forMs`. The monotonic clock does not advance during a
+   * suspension.
+   */
   const clockOfSleeper = () => {
     const clock = nodeClock();
     return { ...clock, wall: () => clock.wall() + slept.forMs };
@@ -40,25 +43,28 @@ describe('a leader whose machine slept', () => {
   it.each([
     { forMs: 10_000, times: 1 },
     { forMs: 240, times: 20 },
-  ])('$times times for $forMs ms reads nothing by a lease of before', async ({ forMs, times }) => {
-    slept.forMs = 0;
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({
-      raft: { clockDriftMaxRatio: 0.1, electionTimeoutMinMs: 1500, electionTimeoutMaxMs: 1800 },
-      doors: { clock: clockOfSleeper(), random: nodeRandom() },
-    }));
-    await leader.propose(1);
-    const read = () => leader.read('total', { consistency: 'lease', timeoutMs: 200 });
-    for (const { id } of followers) {
-      nodes.network.cut({ from: leader.id, to: id });
-      nodes.network.cut({ from: id, to: leader.id });
-    }
-    expect(await read()).toBe(1);
-    slept.forMs += forMs;
-    for (let time = 1; time < times; time += 1) {
-      // It does something in between.
-      await leader.read('total', { consistency: 'local', maxStalenessMs: 60_000 }).catch(() => {});
+  ])(
+    'does not serve reads from its old lease after $times suspension(s) of $forMs ms',
+    async ({ forMs, times }) => {
+      slept.forMs = 0;
+      const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({
+        raft: { clockDriftMaxRatio: 0.1, electionTimeoutMinMs: 1500, electionTimeoutMaxMs: 1800 },
+        doors: { clock: clockOfSleeper(), random: nodeRandom() },
+      }));
+      await leader.propose(1);
+      const read = () => leader.read('total', { consistency: 'lease', timeoutMs: 200 });
+      for (const { id } of followers) {
+        nodes.network.cut({ from: leader.id, to: id });
+        nodes.network.cut({ from: id, to: leader.id });
+      }
+      expect(await read()).toBe(1);
       slept.forMs += forMs;
-    }
-    await expect(read()).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });
-  });
+      for (let time = 1; time < times; time += 1) {
+        // The leader does some work between two suspensions.
+        await leader.read('total', { consistency: 'local', maxStalenessMs: 60_000 }).catch(() => {});
+        slept.forMs += forMs;
+      }
+      await expect(read()).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });
+    },
+  );
 });

@@ -9,10 +9,10 @@ import { logCodec, msgpackCodec, userCodec } from '../../src/node/command-codec.
 import { isPackedBytes } from '../../src/node/value-packer.ts';
 
 const codec = msgpackCodec<unknown>();
-/** As the first release packs and unpacks, which may be a follower of this one. */
+/** The msgpackr options of the first release, which may run as a follower of the current one. */
 const options = { useRecords: false, moreTypes: true, copyBuffers: true };
 const first = new Packr(options);
-/** The same where msgpackr's native part, which is optional, is not installed: another copy of the module, without it. */
+/** The first release's codec without msgpackr's optional native addon, from a second copy of the module. */
 const firstWithoutNative = (() => {
   vi.stubEnv('MSGPACKR_NATIVE_ACCELERATION_DISABLED', 'true');
   const plain: typeof import('msgpackr') = createRequire(import.meta.url)('msgpackr');
@@ -33,7 +33,7 @@ const anything = fc.anything({
   stringUnit: 'binary',
 });
 
-/** null when it is refused. */
+/** Returns the encoded value, or null if the codec refuses it. */
 function encoded(value: unknown): Uint8Array | null {
   try {
     return codec.encode(value);
@@ -50,7 +50,7 @@ function nested(levels: number, wrap: (value: unknown) => unknown): unknown {
 }
 
 describe('the default codec', () => {
-  it('gives back what it took, whatever it is, and so does the first release', () => {
+  it('round-trips every value that it accepts, and the first release decodes the same value', () => {
     let taken = 0;
     fc.assert(
       fc.property(anything, (value) => {
@@ -66,11 +66,11 @@ describe('the default codec', () => {
     expect(taken).toBeGreaterThan(500);
   });
 
-  it('packs the bytes that the first release packs, so that results are kept alike', () => {
+  it('produces the same bytes as the first release, so that cached results are identical', () => {
     fc.assert(
       fc.property(anything, (value) => {
         const bytes = encoded(value);
-        // It took -0 for 0.
+        // The first release encoded -0 as 0.
         if (bytes === null || Buffer.from(bytes).includes('cb8000000000000000', 'hex')) return;
         expect(first.pack(value).equals(bytes)).toBe(true);
       }),
@@ -88,35 +88,35 @@ describe('the default codec', () => {
     [new Uint8Array([1, 2, 3]).buffer],
     ['é'.repeat(70_000)],
     [`\uFEFF${'a'.repeat(61)}`],
-  ])('gives back %#, as the first release does', (value) => {
+  ])('round-trips special value %#, and the first release decodes the same value', (value) => {
     const bytes = codec.encode(value);
     expect(codec.decode(bytes)).toStrictEqual(value);
     expect(first.unpack(bytes)).toStrictEqual(value);
     expect(firstWithoutNative.unpack(bytes)).toStrictEqual(value);
   });
 
-  it('takes text that was cut within a character, as end users and slice() make it', () => {
+  it('replaces lone surrogates, as produced by slicing user input, with U+FFFD', () => {
     const cut = { name: 'Ada 🚀'.slice(0, 5), ['🚀'.slice(1)]: 1 };
     expect(codec.decode(codec.encode(cut))).toStrictEqual({ name: 'Ada \ufffd', '\ufffd': 1 });
   });
 
-  it('takes more than 65,535 of anything', () => {
+  it('accepts arrays, objects and sets with more than 65,535 elements', () => {
     const list = Array.from({ length: 70_000 }, (_, i) => i);
     const value = { list, keys: Object.fromEntries(list.map((i) => [`k${i}`, i])), set: new Set(list) };
     const bytes = codec.encode(value);
-    // Quicker than the matcher.
+    // `isDeepStrictEqual` is faster than the matcher on values this large.
     expect(isDeepStrictEqual(codec.decode(bytes), value)).toBe(true);
     expect(isDeepStrictEqual(first.unpack(bytes), value)).toBe(true);
   });
 
-  it('gives back a Buffer as a Buffer, whatever the bytes come in', () => {
+  it('decodes a Buffer as a Buffer, even from a plain Uint8Array', () => {
     const { value } = codec.decode(new Uint8Array(codec.encode({ value: Buffer.from('text') }))) as {
       value: Buffer;
     };
     expect(value.toString()).toBe('text');
   });
 
-  it('takes objects without a prototype, and those of another realm, for plain ones', () => {
+  it('treats objects without a prototype, and objects from another realm, as plain objects', () => {
     expect(codec.decode(codec.encode({ __proto__: null, a: 1 }))).toStrictEqual({ a: 1 });
     const foreign = runInNewContext(
       '({ list: [1], set: new Set([2]), at: new Date(3), bytes: new Uint8Array([4]) })',
@@ -129,7 +129,7 @@ describe('the default codec', () => {
     });
   });
 
-  it('gives what may be changed: the bytes it was read from stay as they are', () => {
+  it('decodes to values that can be modified without changing the source bytes', () => {
     const bytes = codec.encode({ value: new Uint8Array([1, 2, 3]), buffer: Buffer.from([4]) });
     const taken = codec.decode(bytes) as { value: Uint8Array; buffer: Buffer };
     taken.value[0] = 99;
@@ -137,7 +137,7 @@ describe('the default codec', () => {
     expect(codec.decode(bytes)).toStrictEqual({ value: new Uint8Array([1, 2, 3]), buffer: Buffer.from([4]) });
   });
 
-  it('packs what a getter packs meanwhile apart from it', () => {
+  it('supports a getter that calls encode() re-entrantly', () => {
     const value = {
       before: 'a',
       get inner() {
@@ -161,37 +161,67 @@ class List extends Array {}
 const cycle: { self?: unknown } = {};
 cycle.self = cycle;
 
-describe('what the default codec refuses, and which part of it', () => {
+describe('the default codec refuses, with the path to the offending part,', () => {
   it.each([
     ['a Map', { at: [new Map([[new Date(0), 1]])] }, '.at[0]', /is a Map.*an array of its entries/],
-    ['an instance', { point: new Point() }, '.point', /is an instance of Point/],
+    ['a class instance', { point: new Point() }, '.point', /is an instance of Point/],
     ['a promise', { user: Promise.resolve(1) }, '.user', /is a promise.*Await it/],
     ['a function', { 'a b': () => 1 }, '["a b"]', /is a function/],
     ['a symbol', [Symbol('x')], '[0]', /is a symbol/],
-    ['a symbol for a key', { a: { [Symbol('x')]: 1 } }, '.a', /has the key Symbol\(x\)/],
-    ['a prototype in disguise', JSON.parse('{"a": {"__proto__": 1}}'), '.a.__proto__', /another name/],
-    ['a cycle', cycle, '.self.self.self.self.self.self.self.self.self.self...', /holds itself/],
-    ['a pattern with half a character', [new RegExp(`[${'🚀'[0]}-\uF8FF]`)], '[0]', /half of a character/],
-    ['keys that would become one', { a: { 'x\ud83d': 1, 'x\ud83e': 2 } }, '.a', /differ only in halves/],
-    ['a key that would become another', { 'x\ud83d': 1, 'x\ufffd': 2 }, '', /differ only in halves/],
-    ['members that would become one', [new Set(['x\ud83d', 1, 'x\ud83e'])], '[0]', /differ only in halves/],
-    ['a hole', { list: new Array(3) }, '.list', /holes/],
-    ['the match of a pattern', /b/.exec('abc'), '', /properties of its own/],
+    ['a symbol key', { a: { [Symbol('x')]: 1 } }, '.a', /has the key Symbol\(x\)/],
+    ['a __proto__ key', JSON.parse('{"a": {"__proto__": 1}}'), '.a.__proto__', /Rename the key/],
+    ['a cycle', cycle, '.self.self.self.self.self.self.self.self.self.self...', /circular reference/],
+    [
+      'a regular expression with a lone surrogate',
+      [new RegExp(`[${'🚀'[0]}-\uF8FF]`)],
+      '[0]',
+      /with a lone surrogate/,
+    ],
+    [
+      'keys that would collide',
+      { a: { 'x\ud83d': 1, 'x\ud83e': 2 } },
+      '.a',
+      /differ only in lone surrogates/,
+    ],
+    [
+      'a key that would collide with one containing U+FFFD',
+      { 'x\ud83d': 1, 'x\ufffd': 2 },
+      '',
+      /differ only in lone surrogates/,
+    ],
+    [
+      'set members that would collide',
+      [new Set(['x\ud83d', 1, 'x\ud83e'])],
+      '[0]',
+      /differ only in lone surrogates/,
+    ],
+    ['a sparse array', { list: new Array(3) }, '.list', /holes/],
+    ['a RegExp match array', /b/.exec('abc'), '', /extra properties/],
     ['a byte order mark', [`\uFEFF${'a'.repeat(62)}`], '[0]', /byte order mark/],
     ['a boxed number', [new Number(1)], '[0]', /is an instance of Number/],
-    ['an array of its own kind', new List(), '', /is an instance of List/],
-    ['bytes of their own kind', new Bytes(1), '', /is an instance of Bytes/],
-    ['an error with properties', Object.assign(new Error('no'), { code: 1 }), '', /is an instance of Error/],
-    ['several errors', new AggregateError([], 'no'), '', /is an instance of AggregateError/],
+    ['an Array subclass', new List(), '', /is an instance of List/],
+    ['a Uint8Array subclass', new Bytes(1), '', /is an instance of Bytes/],
     [
-      'a pattern that Node 20 cannot read',
+      'an error with extra properties',
+      Object.assign(new Error('no'), { code: 1 }),
+      '',
+      /is an instance of Error/,
+    ],
+    ['an AggregateError', new AggregateError([], 'no'), '', /is an instance of AggregateError/],
+    [
+      'a regular expression that Node 20 cannot parse',
       [Object.defineProperty(/x/, 'source', { value: '(?i:x)' })],
       '[0]',
-      /an older Node cannot read/,
+      /older Node versions cannot parse/,
     ],
-    ['a pattern at work', Object.assign(/a/g, { lastIndex: 1 }), '', /is an instance of RegExp/],
     [
-      'what other releases of Node do not know',
+      'a regular expression with a non-zero lastIndex',
+      Object.assign(/a/g, { lastIndex: 1 }),
+      '',
+      /is an instance of RegExp/,
+    ],
+    [
+      'a typed array that older Node versions lack',
       new (class Float16Array extends Uint16Array {})(1),
       '',
       /Float16/,
@@ -213,20 +243,20 @@ describe('what the default codec refuses, and which part of it', () => {
     ['arrays', (value: unknown) => [value]],
     ['objects', (value: unknown) => ({ value })],
     ['sets', (value: unknown) => new Set([value])],
-  ])('%s in each other, from the depth on that not every stack can follow', (_what, wrap) => {
+  ])('%s nested more than 1,000 levels deep', (_what, wrap) => {
     const deepest = nested(1_000, wrap);
     expect(codec.encode(codec.decode(codec.encode(deepest)))).toEqual(codec.encode(deepest));
     expect(() => codec.encode(wrap(deepest))).toThrow(/1000 levels/);
   });
 });
 
-describe("a user's codec", () => {
+describe('a custom codec', () => {
   const json = userCodec<unknown>('codec', {
     encode: (value) => Buffer.from(JSON.stringify(value)),
     decode: (bytes) => JSON.parse(bytes.toString()),
   });
 
-  it('is given a Buffer, whatever the bytes come in', () => {
+  it('always receives a Buffer to decode', () => {
     const bytes = json.encode({ a: 1 });
     expect(json.decode(new Uint8Array(bytes))).toEqual({ a: 1 });
     expect(json.decode(Buffer.from(bytes))).toEqual({ a: 1 });
@@ -236,12 +266,12 @@ describe("a user's codec", () => {
     ['a string', (value: unknown) => JSON.stringify(value)],
     ['undefined', () => undefined],
     ['an object', async () => Buffer.from('x')],
-  ])('that encodes to %s is refused by name', (found, encode) => {
+  ])('fails with the name of its option if encode returns %s', (found, encode) => {
     const wrong = userCodec<unknown>('resultCodec', { encode: encode as never, decode: () => 1 });
-    expect(() => wrong.encode(1)).toThrow(`resultCodec.encode gave ${found}; it has to give bytes`);
+    expect(() => wrong.encode(1)).toThrow(`resultCodec.encode returned ${found}; it must return bytes`);
   });
 
-  it('may go on using the bytes that it gave', () => {
+  it('can reuse the bytes that it returned from encode', () => {
     const own = new Uint8Array([1]);
     const through = userCodec<Uint8Array>('codec', { encode: (bytes) => bytes, decode: (bytes) => bytes });
     const bytes = through.encode(own);
@@ -249,8 +279,8 @@ describe("a user's codec", () => {
     expect([...bytes]).toEqual([1]);
   });
 
-  it('is given bytes that may be changed, and handed to a worker with their memory', () => {
-    // As entries come over a link: many in one piece of memory.
+  it('receives bytes that it can modify or transfer to a worker', () => {
+    // Entries arrive from the network like this: several in one buffer.
     const received = new Uint8Array([1, 2, 3, 4]);
     const through = userCodec<Uint8Array>('codec', { encode: (bytes) => bytes, decode: (bytes) => bytes });
     const taken = through.decode(received.subarray(0, 2));
@@ -261,8 +291,8 @@ describe("a user's codec", () => {
   });
 });
 
-describe('the codec of a log', () => {
-  it('packs as the default one does, and leaves alone what it packed before', () => {
+describe('the log codec', () => {
+  it('encodes like the default codec, and never overwrites earlier output', () => {
     const log = logCodec<unknown>();
     const lengths = [0, 1, 200, 1000, 1020, 1030, 5000];
     const values = lengths.flatMap((length) => Array.from({ length: 20 }, (_, i) => [i, 'x'.repeat(length)]));
@@ -274,18 +304,21 @@ describe('the codec of a log', () => {
   });
 });
 
-describe('bytes', () => {
-  it.each([0, 1, 254, 255, 256, 65_534, 65_535, 65_536])('%i of them have memory of their own', (length) => {
-    const bytes = new Uint8Array(length).map((_, at) => at);
-    const packed = codec.encode(bytes);
-    const given = codec.decode(packed) as Uint8Array;
-    expect(isDeepStrictEqual(given, bytes)).toBe(true);
-    expect(isDeepStrictEqual(given, first.unpack(new Uint8Array(packed)))).toBe(true);
-    expect(given.buffer.byteLength).toBe(length);
-  });
+describe('a top-level Uint8Array', () => {
+  it.each([0, 1, 254, 255, 256, 65_534, 65_535, 65_536])(
+    'of %i bytes is decoded into its own buffer',
+    (length) => {
+      const bytes = new Uint8Array(length).map((_, at) => at);
+      const packed = codec.encode(bytes);
+      const given = codec.decode(packed) as Uint8Array;
+      expect(isDeepStrictEqual(given, bytes)).toBe(true);
+      expect(isDeepStrictEqual(given, first.unpack(new Uint8Array(packed)))).toBe(true);
+      expect(given.buffer.byteLength).toBe(length);
+    },
+  );
 
   it.each([0, 1, 253, 254, 255, 65_533, 65_534, 65_535])(
-    '%i of them are known in the form that they are packed in',
+    'of %i bytes is recognized by isPackedBytes only if it is complete and nothing follows',
     (length) => {
       const packed = codec.encode(new Uint8Array(length));
       expect(isPackedBytes(packed)).toBe(true);
@@ -294,7 +327,7 @@ describe('bytes', () => {
     },
   );
 
-  it('of other types, and in a longer form, are not', () => {
+  it('is not recognized by isPackedBytes in a non-minimal encoding, nor are other types', () => {
     const others = [
       new Uint16Array(3),
       Buffer.alloc(3),
@@ -314,26 +347,26 @@ describe('bytes', () => {
     expect(isPackedBytes(new Uint8Array(0))).toBe(false);
   });
 
-  it('that end too early, or go on, are refused', () => {
+  it('fails to decode if it is truncated or followed by extra bytes', () => {
     const packed = codec.encode(new Uint8Array(300));
     expect(() => codec.decode(packed.subarray(0, -1))).toThrow();
     expect(() => codec.decode(Buffer.concat([packed, packed]))).toThrow();
   });
 });
 
-describe('what the default codec unpacked before', () => {
+describe('the scratch buffer of the default codec', () => {
   const value = (fill: number) => [
     Buffer.alloc(9, fill),
     new Uint16Array(9).fill(fill),
     `${fill}`.repeat(70),
   ];
 
-  it('is not changed by what it unpacks next', () => {
+  it('does not change an earlier result when it is reused', () => {
     const { encode, decode } = msgpackCodec();
     expect([1, 2].map((fill) => decode(encode(value(fill))))).toEqual([value(1), value(2)]);
   });
 
-  it('never completes a value that was cut short', () => {
+  it('never completes a truncated value with leftover bytes', () => {
     const { encode, decode } = msgpackCodec();
     for (const bytes of [value(1), ...value(1), 1.5, null, new Date(5)].map(encode)) {
       decode(bytes);

@@ -11,21 +11,24 @@ interface Range {
 }
 
 /**
- * A storage in memory whose disk can lose entries of its log: from the next opening on they are holes, or the missing end,
- * until they are repaired or written over. What is hidden is still known to the test's storage, which accepts no other
- * repair than by the very entries.
+ * An in-memory storage that can lose log entries. From the next `open`, the lost entries appear as holes or
+ * as a missing tail, until they are repaired or overwritten. The entries are only hidden, so the storage can
+ * verify that a repair supplies exactly the lost entries.
  */
 export class DamagedStorage implements Storage {
   readonly #storage = memoryStorage();
-  /** In order, apart from each other. */
+  /** The lost ranges, sorted and disjoint. */
   #hidden: Range[] = [];
 
-  /** From the next opening on. */
+  /** Loses these ranges of entries, starting with the next `open`. */
   lose(...ranges: Range[]): void {
     this.#hidden = [...this.#hidden, ...ranges].sort((a, b) => a.from - b.from);
   }
 
-  /** From the next opening on the log ends before `from`, and may have been longer. */
+  /**
+   * Loses the tail of the log from index `from`, starting with the next `open`. The original length is then
+   * unknown.
+   */
   loseEnd(from: number): void {
     this.lose({ from, to: Number.POSITIVE_INFINITY });
   }
@@ -78,13 +81,13 @@ export class DamagedStorage implements Storage {
     if (hole === undefined || first === undefined || last === undefined) return null;
     const lost = await log.read({ from: first.index, to: last.index, bytesMax: Number.MAX_SAFE_INTEGER });
     const isLost = entries.length === lost.length && entries.every((entry, at) => isSame(entry, lost[at]));
-    if (!isLost) throw new Error('these are other entries than were lost');
+    if (!isLost) throw new Error('the repair entries differ from the lost entries');
     const left = first.index === hole.from ? [] : [{ from: hole.from, to: first.index - 1 }];
     this.#hidden = this.#hidden.flatMap((range) => (range === hole ? left : [range]));
     return this.#recover(log, await wholeOf(log));
   }
 
-  /** What stands behind a hole goes when a write begins at or before it. */
+  /** A write that starts at or before a hole discards the hole and everything after it. */
   async #write(log: LogStorage, request: WriteRequest): Promise<void> {
     const from = request.cutFrom ?? request.entries[0]?.index;
     if (from === undefined || !this.#hidden.some((range) => from <= range.to)) return log.write(request);
@@ -103,7 +106,7 @@ function isSame(a: Entry, b: Entry | undefined): boolean {
   return Buffer.compare(encodeEntryPayload(a), encodeEntryPayload(b)) === 0;
 }
 
-/** As it would be found by an opening now. */
+/** Returns what opening the undamaged log would recover now. */
 async function wholeOf(log: LogStorage): Promise<RecoveredLog> {
   const { hardState, floor } = log.recovered;
   const entries: Entry[] = [];

@@ -1,9 +1,12 @@
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import { changedInstance } from './changed-instance.ts';
 
-/** A storage in memory whose log writes are durable when the test says so, and not before, in order. */
+/**
+ * An in-memory storage whose log writes can be held back. Held writes complete, in order, when the test
+ * releases them.
+ */
 export class HeldStorage implements Storage {
-  /** While true, writes wait. */
+  /** While true, writes wait for `releaseAll` or `failAll`. */
   holding = false;
   readonly #storage = memoryStorage();
   #waiting: { resolve: () => void; reject: (error: Error) => void }[] = [];

@@ -9,20 +9,20 @@ it.each([
   ['the value of a map', (back: unknown) => new Map([[1, back]])],
   ['the key of a map', (back: unknown) => new Map([[back, 1]])],
   ['the cause of an error', (cause: unknown) => new Error('no', { cause })],
-])('a way back through %s is found', (_what, wrap) => {
+])('detects a circular reference through %s', (_what, wrap) => {
   const list: unknown[] = [undefined, null];
   expect(holdsItself([wrap(list), wrap(list)])).toBe(false);
   list.push(wrap(list));
   expect(holdsItself({ list })).toBe(true);
 });
 
-it('what many parts share is looked at once', () => {
+it('visits a shared object only once', () => {
   let shared: unknown = {};
   for (let level = 0; level < 200; level += 1) shared = [shared, shared];
   expect(holdsItself(shared)).toBe(false);
 });
 
-it('a result that holds itself is not packed over and over', () => {
+it('refuses a circular result without encoding it repeatedly', () => {
   let looks = 0;
   const result = {
     get self() {
@@ -30,12 +30,12 @@ it('a result that holds itself is not packed over and over', () => {
       return this;
     },
   };
-  expect(() => msgpackCodec().encode(result)).toThrow(/holds itself/);
-  expect(() => packedLoosely(result)).toThrow(/holds itself/);
+  expect(() => msgpackCodec().encode(result)).toThrow(/circular reference/);
+  expect(() => packedLoosely(result)).toThrow(/circular reference/);
   expect(looks).toBeLessThan(20);
 });
 
-it('a result whose toJSON leaves out the way back is kept', () => {
+it('lossy encoding accepts a result whose toJSON omits the back reference', () => {
   class Job {
     readonly self = this;
     toJSON() {
@@ -45,7 +45,7 @@ it('a result whose toJSON leaves out the way back is kept', () => {
   expect(msgpackCodec().decode(packedLoosely(new Job()))).toEqual({ id: 7 });
 });
 
-it('a property of an array is not packed, and so is no way back', () => {
+it('ignores a cycle through an extra property of an array, which is not encoded', () => {
   const page = { rows: [1, 2] };
   Object.assign(page.rows, { page });
   expect(holdsItself(page)).toBe(false);

@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../../src/doors/clock.ts';
 
-/** A clock that a test moves by hand. */
+/** A clock that advances only when the test calls `advance`. */
 export class ManualClock implements Clock {
   #now = 1_000;
   #last = 0;
@@ -37,7 +37,7 @@ export class ManualClock implements Clock {
     for (const callback of this.#turns.splice(0)) callback();
   }
 
-  /** Runs what is due on the way, in order. */
+  /** Advances the time, and fires the timers that become due, in order. */
   advance(byMs: number): void {
     const until = this.#now + byMs;
     for (;;) {

@@ -5,7 +5,7 @@ import { defaultRaftOptions } from '../../src/raft/options.ts';
 import { fileStorage, memoryStorage, type Storage, StorageRefused } from '../../src/storage/index.ts';
 import { memoryNetwork, TransportFailed, tcpTransport } from '../../src/transport/index.ts';
 
-// biome-ignore lint/suspicious/noExplicitAny: what a program without types may hand over.
+// biome-ignore lint/suspicious/noExplicitAny: untyped JavaScript callers can pass anything.
 type Anything = any;
 
 const good = {
@@ -15,7 +15,7 @@ const good = {
   stateMachine: { apply: (c: string) => c, query: (q: string) => q },
 };
 
-/** What is wrong, one sentence each; empty when it is taken. */
+/** Returns the validation problems that `make` throws, or an empty list if it succeeds. */
 function mistakesOf(make: () => unknown): readonly string[] {
   try {
     make();
@@ -40,7 +40,7 @@ const tcp = (changes: object) => () => tcpTransport({ listen: '127.0.0.1:0', ...
 const files = (changes: object) => () => fileStorage({ directory: 'somewhere', ...changes } as Anything);
 const policy = (changes: object) => () => snapshotPolicy(changes as Anything);
 
-/** Every option that is a number, by what takes it, with its least value. */
+/** Every numeric option, as [owner, factory, option name, minimum value]. */
 const numbers: readonly [string, (changes: object) => () => unknown, string, number][] = [
   ...Object.entries(defaultRaftOptions).flatMap(([name, value]): [string, typeof core, string, number][] =>
     typeof value === 'number' ? [['raft', core, name, least(name)]] : [],
@@ -64,7 +64,7 @@ const numbers: readonly [string, (changes: object) => () => unknown, string, num
   ['snapshotPolicy', policy, 'keepEntries', 0],
 ];
 
-/** The table of the core's least values, written a second time. */
+/** The minimum values of the core's options, duplicated here as an independent check. */
 function least(name: string): number {
   const zero = ['cacheBytesMax', 'electionPriority', 'snapshotBytesPerSecondMax', 'snapshotPinnedEntriesMax'];
   if (name === 'electionTimeoutMinMs') return 2;
@@ -87,47 +87,47 @@ const noNumbers: readonly [found: unknown, told: string][] = [
   [Symbol('five'), 'a symbol'],
 ];
 
-describe.each(numbers)('the numbers of %s (%#)', (_where, make, name, leastValue) => {
-  it.each(noNumbers)(`${name} is refused when it is %o, and what was found is told`, (found, told) => {
+describe.each(numbers)('numeric options of %s (%#)', (_where, make, name, leastValue) => {
+  it.each(noNumbers)(`${name} is refused when it is %o, and the message shows the value`, (found, told) => {
     const mistakes = mistakesOf(make({ [name]: found }));
     expect(mistakes).toHaveLength(1);
     expect(mistakes[0]).toContain(name);
     expect(mistakes[0]).toContain(told);
   });
 
-  it(`${name} is refused below its least value`, () => {
+  it(`${name} is refused below its minimum`, () => {
     expect(mistakesOf(make({ [name]: leastValue - 1 })).join()).toContain(name);
   });
 
-  it(`${name} that is undefined is one that was not said`, () => {
+  it(`${name} set to undefined counts as omitted`, () => {
     expect(mistakesOf(make({ [name]: undefined }))).toEqual([]);
   });
 });
 
-describe('what is refused when it is opened or made', () => {
+describe('option validation refuses', () => {
   it.each<[string, () => unknown, RegExp]>([
     [
-      'options that are none',
+      'null instead of options',
       () => resolveRaftOptions(null as Anything),
       /expected an object of options, found null/,
     ],
     [
-      'an option that there is not',
+      'an unknown option',
       open({ requestTimeout: 5 }),
       /^requestTimeout: no such option; there are .*requestTimeoutMs/,
     ],
     [
       'an id with a forbidden character',
       open({ id: 'n/1' }),
-      /^id: "n\/1" is no id; expected 1 to 64 characters/,
+      /^id: "n\/1" is not a valid id; expected 1 to 64 characters/,
     ],
     ['an id that is too long', open({ id: 'n'.repeat(65) }), /^id: /],
-    ['an id that is a number', open({ id: 1 }), /^id: 1 is no id/],
-    ['a group with a forbidden character', open({ group: 'a:b' }), /^group: "a:b" is no id/],
+    ['an id that is a number', open({ id: 1 }), /^id: 1 is not a valid id/],
+    ['a group with a forbidden character', open({ group: 'a:b' }), /^group: "a:b" is not a valid id/],
     [
       'a seed with a forbidden character',
       open({ join: { seeds: [{ id: 'ä', address: 'x' }] } }),
-      /^join\.seeds\[0\]\.id: "ä" is no id/,
+      /^join\.seeds\[0\]\.id: "ä" is not a valid id/,
     ],
     ['bootstrap that is null', open({ bootstrap: null }), /^bootstrap: expected \{ members \}, found null/],
     ['join that is null', open({ join: null }), /^join: expected \{ seeds \}, found null/],
@@ -138,11 +138,15 @@ describe('what is refused when it is opened or made', () => {
     ],
     ['core options that are null', open({ raft: null }), /^raft: expected an object, found null/],
     ['core options that are a list', open({ raft: [5] }), /^raft: expected an object, found a list/],
-    ['a logger that is none', open({ logger: console }), /^logger: expected an object with child\(\)/],
-    ['an observer that is none', open({ observer: {} }), /^observer: expected a function, found an object/],
-    ['doors that are null', open({ doors: null }), /^doors: expected \{ clock, random \}, found null/],
+    ['a logger without child()', open({ logger: console }), /^logger: expected an object with child\(\)/],
     [
-      'a clock without hands',
+      'an observer that is not a function',
+      open({ observer: {} }),
+      /^observer: expected a function, found an object/,
+    ],
+    ['a platform that is null', open({ doors: null }), /^doors: expected \{ clock, random \}, found null/],
+    [
+      'a clock without methods',
       open({ doors: { clock: {}, random: { integer() {}, bytes() {} } } }),
       /^doors\.clock: expected .*now\(\)/,
     ],
@@ -152,78 +156,78 @@ describe('what is refused when it is opened or made', () => {
       /^transport: expected an object with stats\(\)/,
     ],
     [
-      'a state machine whose snapshot is no function',
+      'a state machine whose snapshot is not a function',
       open({ stateMachine: { ...good.stateMachine, snapshot: 'yes', restore: async () => {} } }),
       /^stateMachine\.snapshot: expected a function, found "yes"/,
     ],
     [
-      'a state machine whose restore is no function',
+      'a state machine whose restore is not a function',
       open({ stateMachine: { ...good.stateMachine, snapshot: () => [], restore: null } }),
       /^stateMachine\.restore: expected a function, found null/,
     ],
     [
-      'a bound of sessions that cannot even be shown',
+      'a session limit that cannot be converted to a string',
       open({ sessionsMax: Object.create(null) }),
       /^sessionsMax: an object is no positive integer/,
     ],
     ['metadata that is null', open({ metadata: null }), /^metadata: expected an object of strings/],
     [
-      'a heartbeat that is not well below the election timeout',
+      'a heartbeat interval above half the election timeout',
       core({ heartbeatIntervalMs: 251 }),
       /^raft: heartbeatIntervalMs \(251\) must be at most half of electionTimeoutMinMs \(500\)/,
     ],
     [
-      'a window of no message',
+      'an in-flight window of zero messages',
       core({ inflightMessagesMax: 0 }),
       /^raft: inflightMessagesMax must be .* at least 1; it is 0/,
     ],
     [
-      'a window that holds less than one message',
+      'an in-flight window smaller than one message',
       core({ inflightBytesMax: 256 * 1024 - 1 }),
       /^raft: inflightBytesMax \(262143\) must be at least messageBytesMax \(262144\)/,
     ],
     [
-      'no window for a snapshot',
+      'an in-flight window of zero snapshot chunks',
       core({ snapshotChunksInflightMax: 0 }),
       /^raft: snapshotChunksInflightMax must be .* at least 1/,
     ],
     [
-      'messages that no transport carries',
+      'a message size above the hard limit',
       core({ messageBytesMax: 2 ** 24 + 1, inflightBytesMax: 2 ** 25 }),
       /^raft: messageBytesMax \(16777217\) must be at most 16777216/,
     ],
     [
-      'chunks that no transport carries',
+      'a snapshot chunk size above the hard limit',
       core({ snapshotChunkBytes: 2 ** 24 + 1 }),
       /^raft: snapshotChunkBytes \(16777217\) must be at most 16777216/,
     ],
     [
-      'a switch that is a number',
+      'a boolean option that is a number',
       core({ checkQuorum: 1 }),
       /^raft: checkQuorum must be true or false; it is 1/,
     ],
     [
-      'a word that is no choice',
+      'an enum option that is a symbol',
       core({ replacement: Symbol('x') }),
       /^raft: replacement must be .*; it is a symbol/,
     ],
     [
-      'clocks that may drift without bound',
+      'a clock drift ratio of 1',
       core({ clockDriftMaxRatio: 1 }),
       /^raft: clockDriftMaxRatio must be null, or from 0 to below 1; it is 1$/,
     ],
     [
-      'a drift that is a word',
+      'a clock drift ratio that is a string',
       core({ clockDriftMaxRatio: '0.1' }),
       /^raft: clockDriftMaxRatio .*; it is "0.1"$/,
     ],
     [
-      'a consistency that there is not',
+      'an unknown read consistency',
       open({ readConsistency: Symbol('x') }),
       /^readConsistency: expected .*, found a symbol/,
     ],
     [
-      'a lease without a drift ratio',
+      'lease reads without a clock drift ratio',
       open({ readConsistency: 'lease' }),
       /^readConsistency: "lease" needs raft\.clockDriftMaxRatio/,
     ],
@@ -238,11 +242,11 @@ describe('what is refused when it is opened or made', () => {
       /^keepAlive: no such option; there are .*keepAliveMs/,
     ],
     [
-      'a misspelled wait',
+      'a misspelled reconnect option',
       tcp({ reconnect: { from: 5 } }),
       /^reconnect\.from: no such option; there are fromMs, toMs/,
     ],
-    ['waits that are a number', tcp({ reconnect: 5 }), /^reconnect: expected an object, got 5/],
+    ['reconnect options that are a number', tcp({ reconnect: 5 }), /^reconnect: expected an object, got 5/],
     [
       'a storage without options',
       () => fileStorage(undefined as Anything),
@@ -251,7 +255,7 @@ describe('what is refused when it is opened or made', () => {
     ['a directory that is a number', files({ directory: 5 }), /^directory: found 5, expected a path/],
     ['a misspelled option of the storage', files({ shard: 2 }), /^shard: no such option; there are .*shards/],
     [
-      'a misspelled option of the policy',
+      'a misspelled option of the snapshot policy',
       policy({ every: 5 }),
       /^every: no such option; there are entries, bytes, keepEntries/,
     ],
@@ -262,7 +266,7 @@ describe('what is refused when it is opened or made', () => {
   });
 
   it.each([-1, Number.NaN, Number.POSITIVE_INFINITY, '5', null])(
-    'a network with a latency of %o',
+    'a memory network with a latency of %o',
     (latencyMs) => {
       expect(() => memoryNetwork({ latencyMs: latencyMs as number })).toThrow(
         /^invalid options for memoryNetwork: latencyMs/,
@@ -273,14 +277,14 @@ describe('what is refused when it is opened or made', () => {
     },
   );
 
-  it('a transport that could not carry what may be proposed, at both sides of the bound', () => {
+  it('a transport whose message limit is too small, and accepts one exactly at the limit', () => {
     const overhead = 64 * 1024;
     const carrying = (frameBytesMax: number, more: object = {}) =>
       open({ transport: tcpTransport({ listen: '127.0.0.1:0', frameBytesMax }), ...more });
     expect(mistakesOf(carrying(COMMAND_BYTES_MAX + overhead))).toEqual([]);
     expect(mistakesOf(carrying(COMMAND_BYTES_MAX + overhead - 1))).toEqual([
       expect.stringMatching(
-        /^commandBytesMax: 16777216 is more than the transport carries in one message \(16842751, /,
+        /^commandBytesMax: 16777216 exceeds the transport's message size limit \(16842751, /,
       ),
     ]);
     const small = { commandBytesMax: 1000, raft: { messageBytesMax: 1000, snapshotChunkBytes: 1001 } };
@@ -297,7 +301,7 @@ describe('RaftNode.open', () => {
   const opened: RaftNode<string, string, string, string>[] = [];
   afterEach(() => Promise.all(opened.splice(0).map((node) => node.close())));
 
-  it('tells all mistakes together, and touches neither storage nor transport', async () => {
+  it('reports all validation problems together, without touching the storage or transport', async () => {
     const touched: string[] = [];
     const watched = (name: string): Anything =>
       new Proxy({} as Record<string, unknown>, {
@@ -335,7 +339,7 @@ describe('RaftNode.open', () => {
     expect(touched).toEqual([]);
   });
 
-  it('takes the same options once they are mended', async () => {
+  it('accepts the same options once they are corrected', async () => {
     const storage: Storage = memoryStorage();
     const node = await RaftNode.open({
       ...good,
@@ -349,13 +353,14 @@ describe('RaftNode.open', () => {
   });
 });
 
-describe('a change of the membership', () => {
+describe('changeMembership', () => {
   const founded = async () => {
     const node = await RaftNode.open({
       ...good,
       storage: memoryStorage(),
       transport: Object.assign(memoryNetwork().transport('n1'), {
-        addressMistake: (address: string) => (address === 'nowhere' ? 'nowhere is no place' : null),
+        addressMistake: (address: string) =>
+          address === 'nowhere' ? 'nowhere is not a valid address' : null,
       }),
       bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
     });
@@ -363,7 +368,7 @@ describe('a change of the membership', () => {
     return node;
   };
 
-  it('that makes no sense is refused, and the replica goes on', async () => {
+  it('refuses a malformed change, and the replica keeps running', async () => {
     const node = await founded();
     const cases: readonly [change: Anything, told: RegExp][] = [
       [null, /expected an object such as .*, found null/],
@@ -371,23 +376,29 @@ describe('a change of the membership', () => {
       [{ remvoe: ['n2'] }, /remvoe: no such option; there are add, remove, /],
       [{ add: 'n2' }, /add: expected a list, found "n2"/],
       [{ add: ['n2'] }, /add\[0\]: expected an object with an id, found "n2"/],
-      [{ add: [{ id: 'n2', rol: 'learner' }] }, /add\[0\]\.rol: no such field; there are id, .*, role/],
-      [{ add: [{ id: 'n2', roel: 'learner' }] }, /add\[0\]\.roel: no such field/],
-      [{ update: [{ id: 'n1', address: 'n1', adress: 'n9' }] }, /update\[0\]\.adress: no such field/],
-      [{ update: [{ id: 'n1', metadata: {}, metaData: { zone: 'b' } }] }, /\.metaData: no such field/],
-      [{ update: [{ id: 'n1', adress: 'n9' }] }, /update\[0\]\.adress: no such field/],
-      [{ update: [{ id: 'n1', metaData: { zone: 'b' } }] }, /update\[0\]\.metaData: no such field/],
+      [
+        { add: [{ id: 'n2', rol: 'learner' }] },
+        /add\[0\]\.rol: unknown field; valid fields are id, .*, role/,
+      ],
+      [{ add: [{ id: 'n2', roel: 'learner' }] }, /add\[0\]\.roel: unknown field/],
+      [{ update: [{ id: 'n1', address: 'n1', adress: 'n9' }] }, /update\[0\]\.adress: unknown field/],
+      [{ update: [{ id: 'n1', metadata: {}, metaData: { zone: 'b' } }] }, /\.metaData: unknown field/],
+      [{ update: [{ id: 'n1', adress: 'n9' }] }, /update\[0\]\.adress: unknown field/],
+      [{ update: [{ id: 'n1', metaData: { zone: 'b' } }] }, /update\[0\]\.metaData: unknown field/],
       [
         { replace: [{ id: 'n1', with: { id: 'n2' } }] },
-        /replace\[0\]\.with: no such field; there are id, by/,
+        /replace\[0\]\.with: unknown field; valid fields are id, by/,
       ],
       [{ add: [{ id: 'n2', role: 'leader' }] }, /add\[0\]\.role: expected voter or learner, found "leader"/],
       [{ add: [{ id: 'n2', incarnation: 'x' }] }, /add\[0\]\.incarnation: expected 16 hex digits, found "x"/],
       [{ replace: [{ id: 'n1', by: 'n2' }] }, /replace\[0\]\.by: expected an object/],
       [{ remove: [5] }, /remove\[0\]: expected an object with an id, found 5/],
       [{ update: [{ id: 'n1', address: 5 }] }, /update\[0\]\.address: .*, found 5/],
-      [{ update: [{ id: 'n1', address: 'nowhere' }] }, /update\[0\]\.address: nowhere is no place/],
-      [{ add: [{ id: 'n2', address: 'nowhere' }] }, /add\[0\]\.address: nowhere is no place/],
+      [
+        { update: [{ id: 'n1', address: 'nowhere' }] },
+        /update\[0\]\.address: nowhere is not a valid address/,
+      ],
+      [{ add: [{ id: 'n2', address: 'nowhere' }] }, /add\[0\]\.address: nowhere is not a valid address/],
       [
         { update: [{ id: 'n1', metadata: { port: 5 } }] },
         /update\[0\]\.metadata: expected an object of strings/,

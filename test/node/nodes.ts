@@ -7,7 +7,7 @@ import { changedInstance } from './changed-instance.ts';
 export type Node = RaftNode<number, number, string, number>;
 export type Options = RaftNodeOptions<number, number, string, number>;
 
-/** Adds numbers; its snapshot is the sum, in as many chunks as it has digits. */
+/** A state machine that sums numbers. Its snapshot is the decimal sum, with one chunk per digit. */
 export class Total implements StateMachine<number, number, string, number> {
   total = 0;
   applied = 0;
@@ -23,7 +23,7 @@ export class Total implements StateMachine<number, number, string, number> {
     return this.total;
   }
 
-  /** The state as of this call, whatever is applied before the first chunk is read. */
+  /** Captures the state at the time of the call, even if commands are applied before the chunks are read. */
   snapshot(): Iterable<Uint8Array> {
     return [...String(this.total)].map((digit) => Buffer.from(digit));
   }
@@ -36,10 +36,10 @@ export class Total implements StateMachine<number, number, string, number> {
   }
 }
 
-/** Patient enough for a machine that does other things as well: a leader lost for that would be no finding. */
+/** Timeouts that are short, yet long enough to avoid spurious elections on a busy machine. */
 const fast = { electionTimeoutMinMs: 400, electionTimeoutMaxMs: 800, heartbeatIntervalMs: 30 };
 
-/** Nodes on one memory network, by id; each id is its address unless told otherwise. */
+/** Opens and closes test nodes on one in-memory network. A node's address defaults to its id. */
 export class Nodes {
   readonly network: MemoryNetwork = memoryNetwork();
   readonly #open = new Set<Node>();
@@ -52,13 +52,13 @@ export class Nodes {
       ...options,
       raft: { ...fast, ...options.raft },
     });
-    // Else what a test lets fail would be told on stderr.
+    // Without a listener, a node that a test stops on purpose would print a warning to stderr.
     node.on('stopped', () => {});
     this.#open.add(node);
     return node;
   }
 
-  /** The first members of one cluster; resolves once one of them leads. */
+  /** Bootstraps a cluster of these members, and resolves once every member knows a leader. */
   async found(
     ids: readonly string[],
     options: (id: string) => Partial<Options> = () => ({}),
@@ -84,12 +84,12 @@ export async function eventually<T>(look: () => T | undefined): Promise<T> {
   for (;;) {
     const found = look();
     if (found !== undefined) return found;
-    if (performance.now() > until) throw new Error('it did not happen within 10 s');
+    if (performance.now() > until) throw new Error('the condition was not met within 10 s');
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }
 
-/** The next event of that name. */
+/** Resolves with the payload of the node's next event of this name. */
 export function next<Name extends keyof RaftNodeEvents>(
   node: Node,
   name: Name,
@@ -102,7 +102,7 @@ export function next<Name extends keyof RaftNodeEvents>(
 
 export const truth = (condition: boolean): true | undefined => (condition ? true : undefined);
 
-/** A storage whose next write of a snapshot fails as a disk does, as often as `failures` says. */
+/** Wraps a storage so that its next `faults.failures` snapshot writes fail with a disk error. */
 export function withFailingSnapshots(storage: Storage, faults: { failures: number }): Storage {
   return {
     async open(request) {

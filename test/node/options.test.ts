@@ -23,14 +23,14 @@ function mistakesOf(changes: object): readonly string[] {
   return [];
 }
 
-describe('the options of open', () => {
-  it('take defaults for everything not said', () => {
+describe('the options of RaftNode.open', () => {
+  it('use defaults for omitted values', () => {
     expect(resolveRaftOptions(good)).toEqual(defaultRaftOptions);
   });
 
   it.each([
-    ['an id with a space', { id: 'n 1', bootstrap: undefined }, /^id: "n 1" is no id/],
-    ['an empty id', { id: '', bootstrap: undefined }, /^id: "" is no id/],
+    ['an id with a space', { id: 'n 1', bootstrap: undefined }, /^id: "n 1" is not a valid id/],
+    ['an empty id', { id: '', bootstrap: undefined }, /^id: "" is not a valid id/],
     ['a group with a slash', { group: 'a/b' }, /^group: "a\/b"/],
     ['no storage', { storage: undefined }, /^storage: expected an object with open\(\)/],
     ['a transport that cannot send', { transport: { open() {} } }, /^transport: .*send\(\), setPeers\(\)/],
@@ -39,30 +39,30 @@ describe('the options of open', () => {
       { stateMachine: { apply() {} } },
       /^stateMachine: expected .*query\(\)/,
     ],
-    ['half a codec', { codec: { encode() {} } }, /^codec: expected an object with decode\(\)/],
+    ['a codec without decode', { codec: { encode() {} } }, /^codec: expected an object with decode\(\)/],
     [
-      'a bootstrap without itself',
+      'a bootstrap list that omits this replica',
       { bootstrap: { members: [{ id: 'n2', address: 'x' }] } },
       /does not list this replica, "n1"/,
     ],
     [
-      'a member twice',
+      'a member that is listed twice',
       { bootstrap: { members: [good, good].map(({ id }) => ({ id, address: 'x' })) } },
       /\[1\]\.id: "n1" is listed twice/,
     ],
     [
-      'a member without address',
+      'a member without an address',
       { bootstrap: { members: [{ id: 'n1' }] } },
-      /\[0\]\.address: expected where/,
+      /\[0\]\.address: expected the address of/,
     ],
-    ['nobody', { bootstrap: { members: [] } }, /at least one/],
+    ['an empty bootstrap list', { bootstrap: { members: [] } }, /at least one/],
     [
-      'a founder that is to join as well',
+      'bootstrap together with join',
       { join: { seeds: [{ id: 'n2', address: 'n2' }] } },
-      /^bootstrap, join: give one of them/,
+      /^bootstrap, join: set only one/,
     ],
     [
-      'nobody to ask but itself',
+      'seeds that list only this replica',
       { bootstrap: undefined, join: { seeds: [{ id: 'n1', address: 'n1' }] } },
       /^join\.seeds: expected at least one member besides this replica/,
     ],
@@ -71,43 +71,51 @@ describe('the options of open', () => {
       { bootstrap: undefined, join: { seeds: [] } },
       /^join\.seeds: expected at least one member besides/,
     ],
-    ['seeds that are no list', { bootstrap: undefined, join: {} }, /^join\.seeds: expected a list/],
+    ['seeds that are not a list', { bootstrap: undefined, join: {} }, /^join\.seeds: expected a list/],
     [
-      'a seed without address',
+      'a seed without an address',
       { bootstrap: undefined, join: { seeds: [{ id: 'n2' }] } },
-      /^join\.seeds\[0\]\.address: expected where/,
+      /^join\.seeds\[0\]\.address: expected the address of/,
     ],
-    ['an empty address', { address: '' }, /^address: expected where this replica can be reached/],
-    ['metadata that are not words', { metadata: { port: 1 } }, /^metadata: expected an object of strings/],
-    ['a policy that decides nothing', { snapshots: { keepEntries: 1 } }, /^snapshots: expected .* due\(\)/],
     [
-      'a policy that keeps less than nothing',
-      { snapshots: { due: () => false, keepEntries: -1 } },
-      /^snapshots\.keepEntries: -1 is no whole number/,
+      'an empty address',
+      { address: '' },
+      /^address: expected the address at which this replica can be reached/,
     ],
-    ['a negative timeout', { requestTimeoutMs: -1 }, /^requestTimeoutMs: -1 is no positive integer/],
+    [
+      'metadata values that are not strings',
+      { metadata: { port: 1 } },
+      /^metadata: expected an object of strings/,
+    ],
+    ['a snapshot policy without due()', { snapshots: { keepEntries: 1 } }, /^snapshots: expected .* due\(\)/],
+    [
+      'a snapshot policy with a negative keepEntries',
+      { snapshots: { due: () => false, keepEntries: -1 } },
+      /^snapshots\.keepEntries: -1 is not a non-negative integer/,
+    ],
+    ['a negative timeout', { requestTimeoutMs: -1 }, /^requestTimeoutMs: -1 is not a positive integer/],
     [
       'a misspelled core option',
       { raft: { heartbeatMs: 5 } },
       /^raft\.heartbeatMs: no such option; there are .*heartbeatIntervalMs/,
     ],
     [
-      'a word for a switch',
+      'a string for a boolean option',
       { raft: { preVote: 'yes' } },
       /^raft: preVote must be true or false; it is "yes"/,
     ],
     [
-      'a heartbeat too slow',
+      'a heartbeat interval that is too long',
       { raft: { heartbeatIntervalMs: 251 } },
       /^raft: heartbeatIntervalMs \(251\) must be at most half/,
     ],
     [
-      'no spread of timeouts',
+      'equal minimum and maximum election timeouts',
       { raft: { electionTimeoutMaxMs: 500 } },
       /^raft: electionTimeoutMaxMs \(500\) must be above/,
     ],
     [
-      'a window below one message',
+      'an in-flight window smaller than one message',
       { raft: { inflightBytesMax: 1024 } },
       /^raft: inflightBytesMax \(1024\) must be at least messageBytesMax/,
     ],
@@ -121,7 +129,7 @@ describe('the options of open', () => {
     expect(mistakesOf({ raft: { heartbeatIntervalMs: 250 } })).toEqual([]);
   });
 
-  it('are refused with all mistakes at once', () => {
+  it('are refused with all validation problems at once', () => {
     expect(mistakesOf({ id: '!', storage: null, requestTimeoutMs: 0, raft: { clockGapMs: 0 } })).toHaveLength(
       5,
     );

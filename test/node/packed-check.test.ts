@@ -6,7 +6,7 @@ import { checkPacked } from '../../src/node/packed-check.ts';
 
 const codec = msgpackCodec();
 
-it('whatever the default codec packs is let through', () => {
+it('checkPacked accepts everything that the default codec encodes', () => {
   const kinds = [
     undefined,
     null,
@@ -40,21 +40,24 @@ it('whatever the default codec packs is let through', () => {
   );
 });
 
-it('so is what the first release packed', () => {
+it('checkPacked accepts a value encoded by the first release', () => {
   const packr = new Packr({ useRecords: false });
   expect(() => checkPacked(packr.pack({ a: [1, 'b', null], c: { d: 1.5 } }))).not.toThrow();
 });
 
 it.each([
-  ['a record, of which msgpackr would make a function', new Packr({ useRecords: true }).pack({ a: 1 })],
-  ['a pointer into itself', Buffer.of(0xd6, 0x70, 0, 0, 0, 1)],
-  ['an array longer than the bytes', Buffer.of(0xdd, 0, 0xff, 0xff, 0xff, 1)],
-  ['a map longer than the bytes', Buffer.of(0xde, 0xff, 0xff, 1)],
-  ['text longer than the bytes', Buffer.of(0xdb, 0, 0, 1, 0, 65)],
-  ['nothing at all', Buffer.alloc(0)],
+  [
+    'a msgpackr record, for which msgpackr would generate a function',
+    new Packr({ useRecords: true }).pack({ a: 1 }),
+  ],
+  ['a structured-clone pointer', Buffer.of(0xd6, 0x70, 0, 0, 0, 1)],
+  ['an array longer than the input', Buffer.of(0xdd, 0, 0xff, 0xff, 0xff, 1)],
+  ['a map longer than the input', Buffer.of(0xde, 0xff, 0xff, 1)],
+  ['a string longer than the input', Buffer.of(0xdb, 0, 0, 1, 0, 65)],
+  ['empty input', Buffer.alloc(0)],
   ['more than one value', Buffer.of(1, 2)],
-  ['more levels than a stack has', Buffer.alloc(100_000, 0x91)],
-  ['a byte that stands for nothing', Buffer.of(0xc1)],
-])('%s is not let through', (_, bytes) => {
+  ['nesting that would overflow the stack', Buffer.alloc(100_000, 0x91)],
+  ['the reserved tag 0xc1', Buffer.of(0xc1)],
+])('checkPacked rejects %s', (_, bytes) => {
   expect(() => checkPacked(bytes)).toThrow(RangeError);
 });

@@ -21,7 +21,7 @@ async function isolate(one: Node, others: readonly Node[], how: 'cut' | 'heal'):
 }
 
 describe('6.3: "a command may be executed multiple times" when its client retries at a new leader', () => {
-  it('without a session it is: the leader lost its office after it had replicated the command', async () => {
+  it('without a session, the command is executed twice if the leader fails after replicating it', async () => {
     const machines = new Map(ids.map((id) => [id, new Total()]));
     const { leader, followers } = await nodes.found(ids, (id) => ({
       stateMachine: machines.get(id) as Total,
@@ -36,7 +36,7 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
     expect(await successor.propose(10)).toBe(20);
   });
 
-  it('in a session it is executed once, and the retry is answered with the first result', async () => {
+  it('in a session, the command is executed once, and the retry returns the first result', async () => {
     const machines = new Map(ids.map((id) => [id, new Total()]));
     const { leader, followers } = await nodes.found(ids, (id) => ({
       stateMachine: machines.get(id) as Total,
@@ -45,7 +45,7 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
     const { token } = session;
     await session.propose(10);
     await eventually(() => truth(followers.every(({ id }) => machines.get(id)?.total === 10)));
-    // The answer never reached the client: it goes by what it knew before.
+    // Simulate a lost answer: the client resumes with the token that it had before proposing.
     await leader.close();
     const successor = await eventually(() => followers.find((node) => node.status().role === 'leader'));
     await successor.propose(1_000);
@@ -54,7 +54,7 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
     expect(machines.get(successor.id)?.total).toBe(1_010);
   });
 
-  it('in a session it is executed by the retry when the first attempt was lost, and the first is overwritten', async () => {
+  it('in a session, the retry executes the command if the first attempt was never replicated and is overwritten', async () => {
     const machines = new Map(ids.map((id) => [id, new Total()]));
     const { leader, followers } = await nodes.found(ids, (id) => ({
       stateMachine: machines.get(id) as Total,
@@ -67,7 +67,7 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
     const resumed = await successor.session({ resume: session.token });
     expect(await resumed.retry(10)).toBe(10);
     await isolate(leader, followers, 'heal');
-    // And once more at whoever leads: every answer is the first result.
+    // Retry once more after the partition heals: every retry returns the first result.
     await eventually(() => truth(leader.status().appliedIndex === successor.status().appliedIndex));
     const again = await successor.session({ resume: session.token });
     expect(await again.retry(10)).toBe(10);
@@ -77,7 +77,7 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
 });
 
 describe('6.3: "each client is given a unique identifier"', () => {
-  it('by the entry that opens its session; an identifier is never given again', async () => {
+  it('the identifier comes from the entry that opens the session, and is never reused', async () => {
     const node = await nodes.open(alone);
     await node.waitForLeader();
     const opened = new Set<string>();
@@ -91,7 +91,7 @@ describe('6.3: "each client is given a unique identifier"', () => {
 });
 
 describe('6.3: "the server tracks the latest serial number processed, along with the response"', () => {
-  it('and does so again after a restart of everything, from the log and from a snapshot alike', async () => {
+  it('the response survives a restart of the entire cluster, from the log and from a snapshot', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'kontiki-sessions-'));
     try {
       const open = () =>
@@ -130,7 +130,7 @@ describe('6.3: "the server tracks the latest serial number processed, along with
 });
 
 describe('6.3: "concurrent requests from a single client"', () => {
-  it('are told apart by their numbers; the lowest without a response lets go of the results below it', async () => {
+  it('requests are distinguished by sequence number, and results below the lowest unanswered one are discarded', async () => {
     const node = await nodes.open(alone);
     await node.waitForLeader();
     const session = await node.session();
@@ -150,7 +150,7 @@ describe('6.3: "concurrent requests from a single client"', () => {
 });
 
 describe('6.3: "servers must agree on when to expire a client\'s session"', () => {
-  it('by number: the least recently active is evicted by the entry that opens one too many', async () => {
+  it('by count: the entry that opens one session too many evicts the least recently active session', async () => {
     const node = await nodes.open({ ...alone, sessionsMax: 2 });
     await node.waitForLeader();
     const first = await node.session();
@@ -162,22 +162,22 @@ describe('6.3: "servers must agree on when to expire a client\'s session"', () =
     expect(node.metrics()).toMatchObject({ raft_sessions: 2, raft_sessions_evicted_total: 1 });
   });
 
-  it('by time, which the leader writes into the log also when nobody sends anything', async () => {
+  it('by time: the leader writes timestamps to the log even when no client sends anything', async () => {
     const { nodes: all, leader } = await nodes.found(ids, () => ({ sessionTimeoutMs: 300 }));
     const from = performance.now();
     await leader.session();
     await eventually(() => truth(all.every((node) => node.status().sessions === 0)));
     expect(performance.now() - from).toBeGreaterThanOrEqual(300);
     for (const node of all) expect(node.metrics().raft_sessions_expired_total).toBe(1);
-    // Without sessions nothing more is written, whoever looks and however often.
+    // Once no sessions remain, no more timestamps are written, even after status calls and reads.
     const { lastIndex } = leader.status();
     await leader.read('total');
     expect(leader.status().lastIndex).toBe(lastIndex);
   });
 });
 
-describe('6.3: "an active client whose session was expired" must not have its retry taken for new', () => {
-  it('it gets an error that says what is not known, and the command is not executed', async () => {
+describe('6.3: "an active client whose session was expired" must not have its retry treated as a new command', () => {
+  it('the retry is not executed, and its error says that an earlier attempt may have been applied', async () => {
     const stateMachine = new Total();
     const node = await nodes.open({ ...alone, stateMachine, sessionsMax: 1, storage: memoryStorage() });
     await node.waitForLeader();
@@ -189,7 +189,7 @@ describe('6.3: "an active client whose session was expired" must not have its re
     const error = await doubtful.retry(1).catch((e: unknown) => e);
     expect(error).toBeInstanceOf(SessionExpired);
     expect(error).toMatchObject({ reason: 'session-gone', outcomeKnown: false });
-    expect(String(error)).toMatch(/not applied by this attempt, and an earlier one may have been/);
+    expect(String(error)).toMatch(/not applied by this attempt, but an earlier attempt may have applied it/);
     expect(stateMachine.applied).toBe(1);
   });
 });

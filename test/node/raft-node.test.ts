@@ -66,14 +66,14 @@ async function openThree(): Promise<{
   if (first === undefined) throw new Error('no nodes');
   const { id } = await first.waitForLeader();
   const leader = nodes.find((node) => node.id === id);
-  if (leader === undefined) throw new Error(`${id} is none of the nodes`);
+  if (leader === undefined) throw new Error(`${id} is not one of the nodes`);
   return { nodes, leader, followers: nodes.filter((node) => node !== leader), network };
 }
 
 const alone = { bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 
 describe('a single replica', () => {
-  it('elects itself at once and answers', async () => {
+  it('elects itself immediately, and serves proposals and reads', async () => {
     const node = await openNode({ id: 'n1', ...alone });
     expect(await node.waitForLeader()).toEqual({ id: 'n1', address: 'n1' });
     expect(await node.propose(5)).toBe(5);
@@ -82,7 +82,7 @@ describe('a single replica', () => {
     expect(node.status()).toMatchObject({ id: 'n1', boot: 1, state: 'running', role: 'leader' });
   });
 
-  it('finds its log again after a restart, as a later boot of the same incarnation', async () => {
+  it('recovers its log after a restart, with the same incarnation and a higher boot number', async () => {
     const storage = memoryStorage();
     const before = await openNode({ id: 'n1', storage, ...alone });
     await before.waitForLeader();
@@ -104,7 +104,7 @@ describe('a single replica', () => {
     expect(await node.propose(1)).toBe(1);
   });
 
-  it('says by its promise what is wrong with a call', async () => {
+  it('rejects instead of throwing synchronously when the options of a call are invalid', async () => {
     const node = await openNode({ id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } });
     await node.waitForLeader();
     await expect(node.read('total', null as never)).rejects.toThrow(TypeError);
@@ -112,7 +112,7 @@ describe('a single replica', () => {
     await expect(node.read('total', { consistency: 'strong' as never })).rejects.toThrow('found "strong"');
   });
 
-  it('waits for a bootstrap when it is not given one', async () => {
+  it('stays without a cluster or leader when it is opened without bootstrap or join', async () => {
     const node = await openNode({ id: 'n1' });
     await expect(node.propose(1)).rejects.toBeInstanceOf(NotLeader);
     await expect(node.waitForLeader({ timeoutMs: 50 })).rejects.toBeInstanceOf(ReadFailed);
@@ -129,7 +129,7 @@ describe('a single replica', () => {
     expect(node.status().state).toBe('stopped');
   });
 
-  it('whose state machine throws stops alone: the others elect one of themselves and serve', async () => {
+  it('stops alone when only its state machine throws, and the other replicas elect a new leader', async () => {
     const cluster = new Nodes();
     const broken = { id: '' };
     try {
@@ -156,7 +156,7 @@ describe('a single replica', () => {
     }
   });
 
-  it('tells those who wait when it is closed', async () => {
+  it('rejects pending and later calls when it is closed', async () => {
     const node = await openNode({
       id: 'n1',
       ...alone,
@@ -171,7 +171,7 @@ describe('a single replica', () => {
     await expect(node.read('total')).rejects.toBeInstanceOf(Closed);
   });
 
-  it("survives a listener's exception, which is the listener's owner's", async () => {
+  it('keeps running when a listener throws, and reports the error as uncaught', async () => {
     const uncaught: unknown[] = [];
     const listeners = process.rawListeners('uncaughtException');
     process.removeAllListeners('uncaughtException');
@@ -180,12 +180,12 @@ describe('a single replica', () => {
       const node = await openNode({ id: 'n1' });
       node.on('bootstrap-waiting', () => {});
       node.on('role-changed', () => {
-        throw new Error('my own mistake');
+        throw new Error('listener error');
       });
       await node.close();
       const second = await openNode({ id: 'n1', ...alone });
       second.on('leader-changed', () => {
-        throw new Error('my own mistake');
+        throw new Error('listener error');
       });
       await second.waitForLeader();
       expect(await second.propose(2)).toBe(2);
@@ -194,14 +194,14 @@ describe('a single replica', () => {
       process.removeAllListeners('uncaughtException');
       for (const listener of listeners) process.on('uncaughtException', listener as (error: Error) => void);
     }
-    expect(uncaught.every((error) => error instanceof Error && error.message === 'my own mistake')).toBe(
+    expect(uncaught.every((error) => error instanceof Error && error.message === 'listener error')).toBe(
       true,
     );
   });
 });
 
 describe('three replicas', () => {
-  it('agree, and a follower names the leader', async () => {
+  it("commit commands, and a follower refuses proposals with the leader's address", async () => {
     const { leader, followers } = await openThree();
     expect(await leader.propose(5)).toBe(5);
     expect(await leader.propose(37)).toBe(42);
@@ -214,7 +214,7 @@ describe('three replicas', () => {
     }
   });
 
-  it('go on without their leader, and forget nothing', async () => {
+  it('elect a new leader when the leader closes, and lose no committed command', async () => {
     const { leader, followers } = await openThree();
     expect(await leader.propose(5)).toBe(5);
     await leader.close();
@@ -223,7 +223,7 @@ describe('three replicas', () => {
     expect(next.metrics().raft_leader_changes).toBeGreaterThanOrEqual(2);
   });
 
-  it('put all proposals of one turn into one write', async () => {
+  it('batch all proposals of one event-loop turn into one write', async () => {
     const { leader } = await openThree();
     await leader.propose(0);
     const before = leader.metrics().storage_writes_total;
@@ -231,7 +231,7 @@ describe('three replicas', () => {
     expect(leader.metrics().storage_writes_total - before).toBe(1);
   });
 
-  it('count what they do', async () => {
+  it('report their term, indexes and proposals in the metrics', async () => {
     const { leader } = await openThree();
     await leader.propose(1);
     const metrics = leader.metrics();
@@ -242,8 +242,8 @@ describe('three replicas', () => {
   });
 });
 
-describe('a bootstrap', () => {
-  it('waits for every listed member and says for whom', async () => {
+describe('cluster bootstrap', () => {
+  it('waits for every listed member, and reports which ones are missing', async () => {
     const network = memoryNetwork();
     const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
     const told: unknown[] = [];
@@ -258,7 +258,7 @@ describe('a bootstrap', () => {
     expect(told.length).toBeGreaterThan(0);
   });
 
-  it('by two lists with different heads founds nothing: each waits for the other', async () => {
+  it('creates no cluster if two member lists start with different replicas', async () => {
     const network = memoryNetwork();
     const members = ['n1', 'n2'].map((id) => ({ id, address: id }));
     const [one, two] = await Promise.all([
@@ -274,7 +274,7 @@ describe('a bootstrap', () => {
     expect([one?.status().clusterId, two?.status().clusterId]).toEqual([null, null]);
   });
 
-  it('with an emptied disk meets someone who is not empty, and founds nothing', async () => {
+  it('creates no new cluster when a replica with a wiped disk finds a peer that has data', async () => {
     const network = memoryNetwork();
     const members = ['n1', 'n2'].map((id) => ({ id, address: id }));
     const second = await openNode({ id: 'n2', transport: network.transport('n2'), bootstrap: { members } });
@@ -293,7 +293,7 @@ async function eventually<T>(look: () => T | undefined): Promise<T> {
   for (;;) {
     const found = look();
     if (found !== undefined) return found;
-    if (performance.now() > until) throw new Error('it did not happen within 10 s');
+    if (performance.now() > until) throw new Error('the condition was not met within 10 s');
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }

@@ -12,7 +12,7 @@ afterEach(async () => {
 const three = ['n1', 'n2', 'n3'];
 const members = three.map((id) => ({ id, address: id }));
 
-it('who has no majority is not ready, and says what it waits for', async () => {
+it('a replica without a majority is not ready, and reports what it is waiting for', async () => {
   const alone = await nodes.open({ id: 'n1', bootstrap: { members } });
   expect(alone.status().notReady).toMatch(/^no leader is known/);
   const waiting = alone.ready({ timeoutMs: 100 });
@@ -26,7 +26,7 @@ it('who has no majority is not ready, and says what it waits for', async () => {
   expect(alone.status().notReady).toBe('it has stopped');
 });
 
-it('is not ready any more once it has lost its leader', async () => {
+it('a replica is no longer ready once it has lost its leader', async () => {
   const { leader, followers } = await nodes.found(three);
   const [first, second] = followers as [Node, Node];
   await Promise.all([leader, first, second].map((node) => node.ready()));
@@ -34,7 +34,7 @@ it('is not ready any more once it has lost its leader', async () => {
   await eventually(() => second.status().notReady ?? undefined);
 });
 
-it('whoever waits for it empties one disk after the other, and loses nothing', async () => {
+it('wiping each disk in turn loses no data if each step waits for ready()', async () => {
   const { nodes: founders } = await nodes.found(three);
   const running = new Map(founders.map((node) => [node.id, node]));
   let acknowledged = 0;

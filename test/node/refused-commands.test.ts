@@ -10,7 +10,10 @@ const ids = ['n1', 'n2', 'n3'];
 
 class Overdrawn extends CommandRefused {}
 
-/** A balance that is never below 0: what would be too much is refused, at once or by and by. */
+/**
+ * An account whose balance never falls below 0. It refuses an overdraft by throwing or, if `isSlow`, by
+ * rejecting.
+ */
 class Account extends Total {
   readonly #isSlow: boolean;
   constructor(isSlow: boolean) {
@@ -39,8 +42,8 @@ async function snapshots(all: readonly Node[]): Promise<Set<string>> {
   return new Set((await Promise.all(all.map((node) => node.snapshot()))).map((meta) => String(meta?.digest)));
 }
 
-describe.each([false, true])('a command that the state machine refuses (by a promise: %s)', (isSlow) => {
-  it('is refused on every replica, its caller is told why, and the log goes on', async () => {
+describe.each([false, true])('a command that the state machine refuses (asynchronously: %s)', (isSlow) => {
+  it('is refused on every replica, rejects with the refusal, and does not block later commands', async () => {
     const { nodes: all, leader } = await nodes.found(ids, () => ({ stateMachine: new Account(isSlow) }));
     expect(await leader.propose(10)).toBe(10);
     const [refusal, next] = await Promise.allSettled([leader.propose(-50), leader.propose(-10)]);
@@ -54,7 +57,7 @@ describe.each([false, true])('a command that the state machine refuses (by a pro
     });
   });
 
-  it('stays refused in a session, whatever could be applied by now, and after a restart from a snapshot', async () => {
+  it('stays refused when retried in a session, even if it would now succeed, and after a restart from a snapshot', async () => {
     const storages = new Map(ids.map((id) => [id, memoryStorage()]));
     const options = (id: string) => ({
       stateMachine: new Account(isSlow),
@@ -77,7 +80,7 @@ describe.each([false, true])('a command that the state machine refuses (by a pro
   });
 });
 
-it('an entry that a codec refuses to decode is passed over', async () => {
+it('an entry is skipped if the codec throws CommandRefused while decoding it', async () => {
   const inner = msgpackCodec<number>();
   const node = await nodes.open({
     id: 'n1',

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { RenewedMap } from '../../src/node/renewed-map.ts';
 import { RenewedSet } from '../../src/node/renewed-set.ts';
 
-test('is a map that keeps its order, however often it moves', () => {
+test('RenewedMap behaves like a Map and keeps insertion order across renewals', () => {
   const [renewed, plain] = [new RenewedMap([[0, 'first']]), new Map([[0, 'first']])];
   for (let key = 1; key < 20_000; key += 1) {
     for (const map of [renewed, plain]) {
@@ -20,21 +20,24 @@ test('is a map that keeps its order, however often it moves', () => {
   expect([renewed.size, ...renewed.values()]).toEqual([0]);
 });
 
-test('is a set', () => {
+test('RenewedSet behaves like a Set', () => {
   const set = new RenewedSet();
   for (const value of ['a', 'b', 'a', 'c']) set.add(value);
   expect([set.delete('b'), set.delete('b'), set.size, ...set]).toEqual([true, false, 2, 'a', 'c']);
 });
 
-test('what was deleted is gone with the next quick collection', () => {
+test('entries deleted from a RenewedMap are freed by the next minor GC, unlike those of a Map', () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc');
   const oldBytes = () =>
     getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space')?.space_used_size ?? 0;
-  /** How much of 100,000 entries, 10 at a time, is left to the thorough collection. */
+  /**
+   * Passes 100,000 entries through the map, 10 at a time, and returns how many bytes reach the old
+   * generation.
+   */
   const leftBy = (map: { set(key: number, value: unknown): unknown; delete(key: number): unknown }) => {
     for (let key = 0; key < 10; key += 1) map.set(key, key);
-    // Now its table is old.
+    // Promote the map's table to the old generation.
     collect();
     const before = oldBytes();
     for (let key = 10; key < 100_000; key += 1) {

@@ -19,7 +19,10 @@ function gate() {
   return { passed, open };
 }
 
-/** Its second opening waits; `fail` lets the next write of its log fail. */
+/**
+ * Creates a storage whose reopening waits for `reopening`. Setting `seen.fails` makes the next log write
+ * fail.
+ */
 function storageOf(reopening: Promise<void>) {
   const inner = memoryStorage();
   const seen = { asked: 0, opened: 0, closed: 0, fails: false };
@@ -46,7 +49,7 @@ function storageOf(reopening: Promise<void>) {
   return { inner, storage, seen };
 }
 
-/** A transport that closes only when told to. */
+/** Wraps a transport so that `close` waits for `closing`. */
 function slowToClose(transport: Transport, closing: Promise<void>): Transport {
   return {
     get address() {
@@ -61,8 +64,8 @@ function slowToClose(transport: Transport, closing: Promise<void>): Transport {
   };
 }
 
-describe('a node that is closed while its storage is reopened', () => {
-  it('leaves no storage open, whichever of transport and storage is done first', async () => {
+describe('a node that is closed while its storage is being reopened', () => {
+  it('leaves no storage open, whether the transport or the storage finishes first', async () => {
     for (const isTransportFirst of [true, false]) {
       const [reopening, closing] = [gate(), gate()];
       const { inner, storage, seen } = storageOf(reopening.passed);

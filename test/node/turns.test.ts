@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Node } from './nodes.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
-/** How many turns of the event loop a replica that is alone spends on this. */
+/** Counts the event-loop turns that a single-node cluster spends on `act`. */
 async function turnsFor(act: (node: Node) => unknown): Promise<number> {
   const cluster = new VirtualCluster();
   let turns = 0;
@@ -21,10 +21,10 @@ async function turnsFor(act: (node: Node) => unknown): Promise<number> {
   return spent;
 }
 
-it('a look at the status costs a replica no turn', async () => {
+it('status() costs a replica no event-loop turn', async () => {
   expect(await turnsFor((node) => node.status())).toBe(0);
 });
 
-it('a command that is applied at once takes one turn to be written, and one to be committed and applied', async () => {
+it('a synchronously applied command takes one event-loop turn to write, and one to commit and apply', async () => {
   expect(await turnsFor((node) => node.propose(1))).toBe(2);
 });

@@ -8,15 +8,15 @@ import { memoryStorage } from '../../src/storage/index.ts';
 import { type MemoryNetwork, memoryNetwork, type Transport } from '../../src/transport/index.ts';
 import { type Node, type Options, Total } from './nodes.ts';
 
-/** By how many copies a message arrives, or when. */
+/** How a message is delivered: the number of copies that arrive (0 drops it), or a promise that delays it. */
 type Fate = number | Promise<void>;
 
 /**
- * Replicas that are real but for their clock, which takes no time, on a network that loses, repeats and holds back what a
- * test says. All of a test runs within `play`.
+ * A cluster of real replicas that run in virtual time, on a network where a test can drop, duplicate and
+ * delay messages. The entire test must run inside `play`.
  */
 export class VirtualCluster {
-  /** Asked for each message; undefined: it arrives as ever. */
+  /** Decides how each message is delivered. Returning undefined delivers it normally. */
   fate: (message: Message) => Fate | undefined = () => undefined;
   readonly sent: Message[] = [];
   readonly nodes: Node[] = [];
@@ -30,7 +30,7 @@ export class VirtualCluster {
     this.#network = memoryNetwork({ clock: this.#clock, latencyMs: 1 });
   }
 
-  /** @returns the leader and the others, once all know it. */
+  /** Bootstraps a cluster, and resolves with the leader and the followers once all replicas are ready. */
   async found(
     ids: readonly string[],
     options: Partial<Options> | ((id: string) => Partial<Options>) = {},
@@ -46,15 +46,15 @@ export class VirtualCluster {
     await Promise.all(this.nodes.splice(0).map((node) => node.close()));
   }
 
-  /** Of the latest term. */
+  /** The leader with the highest term. */
   get leader(): Node {
     const leaders = this.nodes.filter((node) => node.status().role === 'leader');
     const [latest] = leaders.sort((a, b) => b.status().term - a.status().term);
-    if (latest === undefined) throw new Error('nobody leads');
+    if (latest === undefined) throw new Error('there is no leader');
     return latest;
   }
 
-  /** Those hear nothing from the others, nor the others from them, until the returned function is called. */
+  /** Partitions the given nodes from the rest, in both directions, until the returned function is called. */
   part(some: readonly Node[]): () => void {
     const links = this.nodes
       .filter((node) => !some.includes(node))
@@ -72,12 +72,12 @@ export class VirtualCluster {
 
   async until(holds: () => boolean): Promise<void> {
     for (let waitedMs = 0; !holds(); waitedMs += 5) {
-      if (waitedMs > 60_000) throw new Error('it did not happen within a minute');
+      if (waitedMs > 60_000) throw new Error('the condition was not met within a minute of virtual time');
       await this.#simulation.sleep(5_000);
     }
   }
 
-  /** Those of this kind that left so far. */
+  /** Returns the messages of this kind that have been sent so far. */
   ofKind<Kind extends Message['kind']>(kind: Kind): Extract<Message, { readonly kind: Kind }>[] {
     return this.sent.filter((message) => message.kind === kind) as never;
   }

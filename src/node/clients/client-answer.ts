@@ -8,31 +8,43 @@ import type { SessionId } from '../sessions/session-record.ts';
 import type { SessionRefusal } from '../sessions/session-table.ts';
 import { type Failure, failureOf, readFailure, writeFailure } from './client-failure.ts';
 
-/** What a replica tells a client, as one message: a msgpack array of fixed positions, and behind it a result if there is one. */
+/**
+ * A message from a replica to a client. On the wire it is a MessagePack array with fixed positions, followed
+ * by the result bytes, if any.
+ */
 export type ClientAnswer =
   | (ClusterNews & { readonly kind: 'news' })
-  /** What became of a request; `id` is that of the request. */
+  /** The outcome of the request with this `id`. */
   | ({ readonly id: number } & RequestOutcome);
 
-/** Whom to ask, as far as this replica knows. Told first of all, and whenever it changes. */
+/**
+ * A replica's view of the leader and the members. The replica sends it when a client connects, and whenever
+ * it changes.
+ */
 export interface ClusterNews {
   readonly term: Term;
-  /** null while none is known. */
+  /** The leader, or null if the replica knows none. */
   readonly leader: BootstrapMember | null;
-  /** Of the configuration in force; empty until there is one. */
+  /** The members of the current configuration. Empty until the replica has a configuration. */
   readonly members: readonly BootstrapMember[];
-  /** The entry that brought it: a replica that lags behind may name members of long ago. */
+  /**
+   * The log index of that configuration. It lets the client ignore an outdated member list from a lagging
+   * replica.
+   */
   readonly membersSince: Index;
 }
 
 export type RequestOutcome =
   | { readonly kind: 'session-opened'; readonly session: SessionId; readonly window: number }
   | { readonly kind: 'session-closed' }
-  /** The command was applied, now or before; this is what is kept of its result, or of the state machine's refusal. */
+  /**
+   * The command was applied, by this attempt or an earlier one. `payload` is the cached result, or the state
+   * machine's refusal.
+   */
   | { readonly kind: 'applied'; readonly isRefusal: boolean; readonly payload: Uint8Array }
-  /** The session does not let the command through. */
+  /** The session table refused the command, for example because the session has expired. */
   | { readonly kind: 'refused'; readonly reason: SessionRefusal; readonly why: string }
-  /** What the state machine answered to a query. */
+  /** The encoded result of a query. */
   | { readonly kind: 'answered'; readonly payload: Uint8Array }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
@@ -48,7 +60,7 @@ export function encodeClientAnswer(answer: ClientAnswer): Uint8Array {
   return writer.integer('membersSince', answer.membersSince).pack();
 }
 
-/** The answer to the request `id`. */
+/** Encodes the answer to the request with this `id`. */
 export function encodeOutcome(id: number, answer: RequestOutcome): Uint8Array {
   const writer = new HeaderWriter().checkedText(answer.kind).integer('id', id);
   switch (answer.kind) {
@@ -68,19 +80,24 @@ export function encodeOutcome(id: number, answer: RequestOutcome): Uint8Array {
   }
 }
 
-/** @throws MalformedFrame, and nothing else, when it is no answer. */
+/**
+ * Decodes a message from a replica.
+ *
+ * @throws MalformedFrame, and no other error, if the message is invalid.
+ */
 export function decodeClientAnswer(message: Uint8Array): ClientAnswer {
   const reader = new HeaderReader(message);
   const count = reader.arrayLength('answer');
   const kind = reader.text('kind');
   const answer = kind === 'news' ? readNews(reader) : readOutcome(reader, kind, message);
-  if (count !== VALUES[answer.kind]) throw new MalformedFrame(`an answer ${kind} of ${count} values`);
+  if (count !== VALUES[answer.kind])
+    throw new MalformedFrame(`an answer of kind ${kind} has the wrong number of fields: ${count}`);
   const rest = 'payload' in answer ? 0 : message.length - reader.position;
-  if (rest !== 0) throw new MalformedFrame(`${rest} bytes after an answer`);
+  if (rest !== 0) throw new MalformedFrame(`${rest} unexpected bytes follow the answer`);
   return answer;
 }
 
-/** Of each kind, the kind itself included. */
+/** The number of fields in each kind of answer, including the kind itself. */
 const VALUES: Readonly<Record<ClientAnswer['kind'], number>> = {
   news: 5,
   'session-opened': 5,
@@ -94,7 +111,8 @@ const VALUES: Readonly<Record<ClientAnswer['kind'], number>> = {
 function readNews(reader: HeaderReader): ClientAnswer {
   const term = reader.integer('term');
   const leaders = reader.nothing() ? null : readMembers(reader);
-  if (leaders !== null && leaders.length !== 1) throw new MalformedFrame(`${leaders.length} leaders`);
+  if (leaders !== null && leaders.length !== 1)
+    throw new MalformedFrame(`a topology update lists ${leaders.length} leaders instead of one`);
   const members = readMembers(reader);
   return {
     kind: 'news',
@@ -120,7 +138,7 @@ function readOutcome(reader: HeaderReader, kind: string, message: Uint8Array): C
     }
     case 'refused': {
       const reason = refusals[reader.integer('reason')];
-      if (reason === undefined) throw new MalformedFrame('an unknown refusal');
+      if (reason === undefined) throw new MalformedFrame('the answer has an unknown session refusal reason');
       return { kind, id, reason, why: reader.text('why') };
     }
     case 'answered':
@@ -128,11 +146,11 @@ function readOutcome(reader: HeaderReader, kind: string, message: Uint8Array): C
     case 'failed':
       return { kind, id, failure: readFailure(reader) };
     default:
-      throw new MalformedFrame(`unknown answer ${JSON.stringify(kind)}`);
+      throw new MalformedFrame(`unknown answer kind ${JSON.stringify(kind)}`);
   }
 }
 
-/** Written as its place here, which is never given to another. */
+/** A refusal is encoded as its index in this list, so an index must never be reassigned. */
 const refusals: readonly SessionRefusal[] = [
   'session-gone',
   'acknowledged',

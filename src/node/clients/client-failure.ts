@@ -14,17 +14,17 @@ import {
   TooStale,
 } from '../errors.ts';
 
-/** Why a replica did not do what a client asked for: an error of its own, as data. */
+/** The serializable form of the error with which a replica failed a client's request. */
 export interface Failure {
   readonly code: string;
   readonly message: string;
-  /** Of an overload, which bound was met; else empty. */
+  /** For `Overloaded`, the limit that was reached. Otherwise empty. */
   readonly reason: string;
-  /** Of a read that may lag by too much, by how much; null: nothing is known. */
+  /** For `TooStale`, the proven staleness bound in milliseconds. Otherwise, or if no bound is known, null. */
   readonly provenMs: number | null;
 }
 
-/** The errors that travel, by their codes. */
+/** Factories for the errors that can be sent to a client, keyed by error code. */
 const errors: ReadonlyMap<string, (failure: Failure) => KontikiError> = new Map([
   [new NotLeader(null).code, () => new NotLeader(null)],
   [new Closed().code, () => new Closed()],
@@ -39,12 +39,14 @@ const errors: ReadonlyMap<string, (failure: Failure) => KontikiError> = new Map(
   ],
 ] as [string, (failure: Failure) => KontikiError][]);
 
-/** Whether the client gets it as it is. */
+/** Returns whether the error can be sent to a client with its class preserved. */
 export function travels(error: unknown): error is KontikiError {
   return error instanceof KontikiError && errors.has(error.code);
 }
 
-/** Whatever else happened to a request, its outcome is not known. */
+/**
+ * Converts an error for sending to a client. An error of any unsupported class is sent as `OutcomeUnknown`.
+ */
 export function failureOf(error: unknown): Failure {
   const isKnown = travels(error);
   return {
@@ -55,10 +57,11 @@ export function failureOf(error: unknown): Failure {
   };
 }
 
-/** The same error at the client. */
+/** Recreates the replica's error on the client. */
 export function errorOf(failure: Failure): KontikiError {
   const error = errors.get(failure.code)?.(failure) ?? new ReadFailed(failure.message);
-  // Some make their message themselves, of more than travels.
+  // Some constructors build their own message from data that is not transmitted, so restore the original
+  // message.
   error.message = failure.message;
   return error;
 }
@@ -76,7 +79,8 @@ export function writeFailure(
 
 export function readFailure(reader: HeaderReader): Failure {
   const code = reader.text('code');
-  if (!errors.has(code)) throw new MalformedFrame(`unknown code ${JSON.stringify(code)} of a failure`);
+  if (!errors.has(code))
+    throw new MalformedFrame(`unknown error code ${JSON.stringify(code)} in a failure answer`);
   const message = reader.unicode('message');
   const reason = reader.text('reason');
   return { code, message, reason, provenMs: reader.nothing() ? null : reader.duration('provenMs') };

@@ -4,7 +4,7 @@ import { HeaderWriter } from '../../transport/header-writer.ts';
 import type { ReadConsistency } from '../requests/read-options.ts';
 import type { SessionId } from '../sessions/session-record.ts';
 
-/** What a client asks of a replica. */
+/** A request from a client to a replica. */
 export type ClientRequest =
   | { readonly kind: 'open-session' }
   | { readonly kind: 'close-session'; readonly session: SessionId }
@@ -13,26 +13,29 @@ export type ClientRequest =
       readonly session: SessionId;
       readonly sequence: number;
       readonly lowestUnanswered: number;
-      /** As the codec made it. */
+      /** The command, encoded with the command codec. */
       readonly command: Uint8Array;
     }
   | {
       readonly kind: 'read';
-      /** null: what the node promises its own callers. */
+      /** The consistency level, or null for the node's `readConsistency`. */
       readonly consistency: ReadConsistency | null;
       readonly maxStalenessMs: number | null;
-      /** As the codec made it. */
+      /** The query, encoded with the query codec. */
       readonly query: Uint8Array;
     };
 
 export interface RequestHead {
-  /** Chosen by the client; the answer has it too. */
+  /** The request id. The client chooses it, and the answer repeats it. */
   readonly id: number;
-  /** For how long the client waits. */
+  /** How long the client waits for the answer, in milliseconds. */
   readonly timeoutMs: number;
 }
 
-/** One message: a msgpack array of fixed positions, and behind it the command or the query. */
+/**
+ * Encodes a request as a MessagePack array with fixed positions, followed by the bytes of the command or
+ * query.
+ */
 export function encodeClientRequest({ id, timeoutMs }: RequestHead, request: ClientRequest): Uint8Array {
   const writer = new HeaderWriter()
     .integer('id', id)
@@ -59,18 +62,23 @@ export function encodeClientRequest({ id, timeoutMs }: RequestHead, request: Cli
   }
 }
 
-/** @throws MalformedFrame, and nothing else, when it is no request. */
+/**
+ * Decodes a message from a client.
+ *
+ * @throws MalformedFrame, and no other error, if the message is invalid.
+ */
 export function decodeClientRequest(message: Uint8Array): { head: RequestHead; request: ClientRequest } {
   const reader = new HeaderReader(message);
   const count = reader.arrayLength('request');
   const head = { id: reader.integer('id'), timeoutMs: reader.integer('timeoutMs', 1) };
   const kind = reader.text('kind');
   if (count !== VALUES.get(kind)) {
-    throw new MalformedFrame(`a request ${JSON.stringify(kind)} of ${count} values`);
+    throw new MalformedFrame(`invalid request: kind ${JSON.stringify(kind)} with ${count} fields`);
   }
   const request = readRequest(reader, kind, message);
   const isWhole = request.kind === 'command' || request.kind === 'read' || reader.position === message.length;
-  if (!isWhole) throw new MalformedFrame(`${message.length - reader.position} bytes after a request`);
+  if (!isWhole)
+    throw new MalformedFrame(`${message.length - reader.position} unexpected bytes follow the request`);
   return { head, request };
 }
 
@@ -85,7 +93,9 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
       const sequence = reader.integer('sequence', 1);
       const lowestUnanswered = reader.integer('lowestUnanswered', 1);
       if (lowestUnanswered > sequence) {
-        throw new MalformedFrame(`lowest unanswered ${lowestUnanswered} of sequence ${sequence}`);
+        throw new MalformedFrame(
+          `the lowest unanswered sequence number, ${lowestUnanswered}, is above the command's own, ${sequence}`,
+        );
       }
       return { kind, session, sequence, lowestUnanswered, command: message.subarray(reader.position) };
     }
@@ -97,7 +107,7 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
   }
 }
 
-/** Of each kind, those before it and itself included. */
+/** The number of fields in each kind of request, including the id, the timeout and the kind. */
 const VALUES: ReadonlyMap<string, number> = new Map([
   ['open-session', 3],
   ['close-session', 5],

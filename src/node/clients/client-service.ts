@@ -9,8 +9,9 @@ import { ServedClient } from './served-client.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /**
- * The clients of one node, which are no members. What they ask goes through the node's own `propose`, `read` and `session`; each
- * is told whom to ask, at once and whenever that changes.
+ * Serves the `kontiki/client` connections of one node. Requests go through the node's own `propose`, `read`
+ * and `session`. Each client is sent the leader and the member list when it connects, and whenever they
+ * change.
  */
 export class ClientService {
   readonly #node: ServingNode;
@@ -34,7 +35,10 @@ export class ClientService {
     });
   }
 
-  /** Something happened to the node, and whom to ask may be somebody else now. */
+  /**
+   * Sends a topology update to all clients if the term, leader or configuration has changed. Called on every
+   * node event.
+   */
   look(state: RaftState | null): void {
     if (state === null || isAsSeen(this.#seen, state)) return;
     const { term } = state.hardState;
@@ -53,7 +57,10 @@ interface Seen {
   readonly configuration: Configuration;
 }
 
-/** By identity: the core replaces these when they change, and never changes them in place. */
+/**
+ * Compares by object identity, which is enough because the core replaces these objects and never mutates
+ * them.
+ */
 function isAsSeen(seen: Seen | null, state: RaftState): boolean {
   return (
     seen !== null &&

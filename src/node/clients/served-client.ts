@@ -13,17 +13,20 @@ import { type ClientRequest, decodeClientRequest } from './client-request.ts';
 import { ServedCommand, type TakenRequest } from './served-command.ts';
 import type { ServingNode } from './serving-node.ts';
 
-/** Requests of one client under way. */
+/** The maximum number of in-flight requests per client. */
 const REQUESTS_MAX = 8192;
-/** Bytes of the requests of all clients under way; one always fits. */
+/** The maximum total size of the in-flight requests of all clients. A single request is always accepted. */
 const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
-/** Bytes of answers that wait for one client; one always fits. */
+/**
+ * The maximum size of the answers queued for one client. An answer to an empty queue may be as large as a
+ * frame.
+ */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 
 export interface ServedClientParts {
   readonly node: ServingNode;
   readonly channel: ClientChannel;
-  /** Of all clients together. */
+  /** The total size of the in-flight requests, shared by all clients of the node. */
   readonly load: { requestBytes: number };
   onClosed(): void;
 }
@@ -32,10 +35,12 @@ type RequestOf<Kind extends ClientRequest['kind']> = Extract<ClientRequest, { re
 
 type Finish = (outcome: RequestOutcome) => void;
 
-/** One client. Whatever it does costs no more than the bounds above. */
+/**
+ * The server side of one client connection. The limits above bound the resources that a client can consume.
+ */
 export class ServedClient implements ChannelOwner {
   readonly #parts: ServedClientParts;
-  /** Aborted once nobody waits any more. */
+  /** Aborted when the connection closes, which ends the client's pending requests. */
   readonly #gone = new AbortController();
   readonly #signal = this.#gone.signal;
   #isGone = false;
@@ -43,7 +48,8 @@ export class ServedClient implements ChannelOwner {
 
   constructor(parts: ServedClientParts) {
     this.#parts = parts;
-    // The first to hear of it; and while one waits, the signal's listener need not come and go with the requests.
+    // Register this watcher first, so that the flag is set before any request is aborted. It also keeps the
+    // signal's listener installed, instead of adding and removing it with each request.
     SignalWatchers.of(this.#signal).add({
       onAborted: () => {
         this.#isGone = true;
@@ -66,7 +72,7 @@ export class ServedClient implements ChannelOwner {
     else this.#carryOut(request, options, (outcome) => this.finish(taken, outcome));
   }
 
-  /** Tells the client what became of a request; once. */
+  /** Sends the outcome of a request to the client. Must be called exactly once per accepted request. */
   finish({ id, kind, bytes }: TakenRequest, outcome: RequestOutcome): void {
     this.#underWay -= 1;
     this.#parts.load.requestBytes -= bytes;
@@ -81,13 +87,19 @@ export class ServedClient implements ChannelOwner {
   #overload(bytes: number): Overloaded | null {
     const { requestBytes } = this.#parts.load;
     if (this.#underWay >= REQUESTS_MAX) {
-      return new Overloaded('pending-requests', `${REQUESTS_MAX} requests of this client are under way`);
+      return new Overloaded('pending-requests', `this client already has ${REQUESTS_MAX} requests in flight`);
     }
     if (requestBytes === 0 || requestBytes + bytes <= REQUEST_BYTES_MAX) return null;
-    return new Overloaded('queued-bytes', `requests of clients with ${requestBytes} bytes are under way`);
+    return new Overloaded(
+      'queued-bytes',
+      `the client requests in flight already total ${requestBytes} bytes`,
+    );
   }
 
-  /** A read waits for one promise, the node's own: every further one is much, among so many. */
+  /**
+   * Handles any request except a command. A read uses only the promise that the node returns, because extra
+   * promises are costly at high request rates.
+   */
   #carryOut(
     request: Exclude<ClientRequest, RequestOf<'command'>>,
     options: RequestOptions,
@@ -154,9 +166,9 @@ export class ServedClient implements ChannelOwner {
     const waiting = channel.queuedBytes;
     const bytesMax = waiting === 0 ? defaultFrameBytesMax : ANSWER_BYTES_MAX - waiting;
     if (message.length <= bytesMax) channel.send(message);
-    else if (waiting > 2 * ANSWER_BYTES_MAX) channel.close('it does not read what it is answered');
+    else if (waiting > 2 * ANSWER_BYTES_MAX) channel.close('the client is not reading its answers');
     else {
-      const why = `the answer has ${message.length} bytes, and ${waiting} wait for this client already`;
+      const why = `the answer is too large to send: it has ${message.length} bytes, and ${waiting} bytes are already queued for this client`;
       const lost = kind === 'read' ? new Overloaded('queued-bytes', why) : new OutcomeUnknown(why);
       channel.send(encodeOutcome(id, failed(lost)));
     }
@@ -164,6 +176,6 @@ export class ServedClient implements ChannelOwner {
 }
 
 const unanswered = (error: unknown): RequestOutcome =>
-  failed(travels(error) ? error : new ReadFailed(`the state machine did not answer: ${messageOf(error)}`));
+  failed(travels(error) ? error : new ReadFailed(`the query failed: ${messageOf(error)}`));
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -6,11 +6,11 @@ import { failed, type RequestOutcome } from './client-answer.ts';
 import type { ClientRequest } from './client-request.ts';
 import type { ServingNode } from './serving-node.ts';
 
-/** A request of a client that is under way. */
+/** A client request that the replica has accepted and not yet answered. */
 export interface TakenRequest {
   readonly id: number;
   readonly kind: ClientRequest['kind'];
-  /** Of its message. */
+  /** The size of the request message, in bytes. */
   readonly bytes: number;
 }
 
@@ -21,7 +21,7 @@ interface ServedCommandParts {
   readonly taken: TakenRequest;
 }
 
-/** Waits for a command of a client in its place, and says in its terms what became of it. */
+/** Waits for a command on a client's behalf, and converts its outcome to an answer in the client protocol. */
 export class ServedCommand implements Caller<SessionOutcome> {
   readonly #client: ServedCommandParts['client'];
   readonly #node: ServedCommandParts['node'];
@@ -42,8 +42,9 @@ export class ServedCommand implements Caller<SessionOutcome> {
   }
 
   /**
-   * A client takes ProposalDropped for a verdict on the command itself, and sends it again after any other error that leaves it
-   * free to: so that is what it is told when the command is none for this node, and not when it got lost on its way.
+   * Reports a failed attempt. A client treats `ProposalDropped` as a final verdict on the command, but
+   * retries after `NotLeader`. So `ProposalDropped` is reserved for commands that this node cannot accept at
+   * all, and a proposal that was merely lost is reported as `NotLeader`.
    */
   reject(error: unknown): void {
     this.#finish(failed(error instanceof ProposalDropped ? new NotLeader(null) : error));
@@ -71,12 +72,12 @@ function outcomeOf(outcome: SessionOutcome): RequestOutcome {
     case 'refused':
       return { kind: 'refused', reason: outcome.reason, why: outcome.why };
     default:
-      return failed(new Error(`a command of a session was answered with ${outcome.kind}`));
+      return failed(new Error(`unexpected outcome for a session command: ${outcome.kind}`));
   }
 }
 
 const resultDropped: RequestOutcome = {
   kind: 'refused',
   reason: 'result-dropped',
-  why: 'its result cannot be kept or sent',
+  why: 'its result could not be stored or sent',
 };

@@ -9,29 +9,51 @@ import type { SessionOutcome } from '../sessions/session-table.ts';
 import type { SessionToken } from '../sessions/session-token.ts';
 import { isPackedBytes } from '../value-packer.ts';
 
-/** A node as its clients use it: as its own callers do, with bytes in place of values. */
+/**
+ * The operations of a node that serve clients. They mirror the node's own API, with encoded bytes in place of
+ * values.
+ */
 export interface ServingNode {
-  /** Rejects as `RaftNode.session` does. */
+  /** Opens a session, and rejects with the same errors as `RaftNode.session`. */
   openSession(options: ProposeOptions): Promise<SessionToken>;
-  /** What a client sent, as the command that this node would log. @throws when the codec does not read or take it. */
+  /**
+   * Validates a client's encoded command, and returns the bytes to append to the log.
+   *
+   * @throws if the codec cannot decode or re-encode the command, or the command is too large.
+   */
   admit(command: Uint8Array): Uint8Array;
-  /** One attempt at an entry of a session. Fails as `RaftNode.propose` does. */
+  /** Makes one attempt to propose a session record. Fails with the same errors as `RaftNode.propose`. */
   propose(record: Unstamped, options: RequestOptions, caller: Caller<SessionOutcome>): void;
-  /** What came of an attempt, unless that is the answer to another command. */
+  /**
+   * Returns the outcome of an attempt, or a refusal if the cached result belongs to a different command with
+   * the same sequence number.
+   */
   checked(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome>;
-  /** Rejects as `RaftNode.read` does. @throws when the codec does not read the query. */
+  /**
+   * Decodes and runs a query, and rejects with the same errors as `RaftNode.read`.
+   *
+   * @throws if the codec cannot decode the query.
+   */
   read(query: Uint8Array, options: ReadOptions): Promise<unknown>;
-  /** Of what `read` gave. @throws when the codec does not take it. */
+  /**
+   * Encodes the result of `read`.
+   *
+   * @throws if the codec cannot encode it.
+   */
   encodeAnswer(answer: unknown): Uint8Array;
 }
 
-/** What is used of a node and its parts. */
+/** The methods of a node and its components from which a `ServingNode` is built. */
 export interface ServingParts<Command, Query, Answer> extends Pick<ServingNode, 'checked'> {
   session(options: SessionOptions): Promise<{ readonly token: SessionToken }>;
   read(query: Query, options: ReadOptions): Promise<Answer>;
-  /** @throws ProposalDropped, ValueRefused */
+  /** @throws ProposalDropped if the command is too large, or ValueRefused if it cannot be encoded. */
   encode(command: Command): Uint8Array;
-  /** An encoded command as it is. @throws ProposalDropped */
+  /**
+   * Returns an encoded command unchanged.
+   *
+   * @throws ProposalDropped if it is too large.
+   */
   fitting(payload: Uint8Array): Uint8Array;
   attempt(record: Unstamped, options: ProposeOptions, caller: Caller<SessionOutcome>): void;
 }
@@ -46,9 +68,11 @@ export function servingNode<Command, Result, Query, Answer>(
   const answers =
     answerCodec === undefined ? foreignMsgpackCodec<Answer>() : userCodec('answerCodec', answerCodec);
   return {
-    // A client goes to the leader itself where it can, and asks another replica where it cannot.
+    // Always forward: a client contacts the leader directly if it can, and uses another replica only if it
+    // cannot.
     openSession: async (options) => (await parts.session({ ...options, forward: true })).token,
-    // What the log has every replica must be able to read, so no bytes get there but those that this node made.
+    // Every replica must be able to decode every log entry, so append only bytes that this node's codec would
+    // produce.
     admit: (command) =>
       codec === undefined && isPackedBytes(command)
         ? parts.fitting(command)

@@ -7,35 +7,41 @@ import type { ProposeAnswer, ProposeRequest } from '../../raft/message.ts';
 import type { ProposeResult } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
 
-/** Who asked, and the answer to its latest request. */
+/** A member that forwards proposals, and the answer to its latest request. */
 interface Answered {
   readonly asker: ReplicaId;
   readonly answer: ProposeAnswer;
 }
 
 export interface ForwardedProposalsActions {
-  /** To the core, whose bounds hold for them as for the leader's own. null: there is no core any more. */
+  /**
+   * Passes forwarded proposals to the Raft core, which applies the same limits as for local ones. Returns
+   * null if the core has stopped.
+   */
   propose(proposals: readonly CommandProposal[], handedBy: ReplicaId): ProposeResult | null;
   send(to: ReplicaId, answer: ProposeAnswer): void;
 }
 
 /**
- * The leader's side: proposes what other members hand to it, each request at most once, and says at once where it stands in
- * the log. What becomes of the entries everybody learns from the log itself.
+ * The leader's side of proposal forwarding. It proposes each forwarded request at most once, and immediately
+ * answers with the log position. The sender learns the final outcome from the log itself.
  *
- * Messages are lost, repeated and late. A member has one request under way at a time, so one answer is kept for each:
+ * Messages can be lost, duplicated or delayed. Each member has one request in flight at a time, so one answer
+ * is cached per member:
  *
- * - the same request again gets the same answer, be it a refusal: its callers were told by then that nothing was proposed;
- * - an earlier one is a copy that the network held back, and is passed over, as is one of an earlier boot;
- * - one that names a term in which this replica leads no more is refused for good: it never leads that term again. The
- *   answers are kept until it leads another, so that whoever lost one still learns where its proposals stand;
- * - of any other term it knows nothing (it may have led it before it was restarted), and says nothing: whoever asks gives up
- *   when it hears of the next leader.
+ * - A repeated request gets the same answer, even a refusal, because the sender may already have reported to
+ *   its callers that nothing was proposed.
+ * - An older request, or one from an earlier boot of the sender, is a delayed duplicate and is ignored.
+ * - A request for a term that this replica no longer leads is refused permanently, because it never leads
+ *   that term again. The answers are cached until it leads another term, so that a sender that missed one can
+ *   still learn the position.
+ * - A request for any other term gets no answer, because this replica may have led that term before a
+ *   restart. The sender gives up when it learns of the next leader.
  */
 export class ForwardedProposals {
   readonly #state: RaftState;
   readonly #actions: ForwardedProposalsActions;
-  /** The latest that this boot led. */
+  /** The latest term in which this replica was the leader since its storage was last opened. */
   #term: Term = 0;
   #answered: Answered[] = [];
 
@@ -44,7 +50,10 @@ export class ForwardedProposals {
     this.#actions = actions;
   }
 
-  /** Called after every drain, so that no term is missed which this replica led. */
+  /**
+   * Clears the cached answers when this replica becomes the leader of a new term. Called after every drain of
+   * the core's effects, so that no such term is missed.
+   */
   look(): void {
     const { role, hardState } = this.#state;
     if (role !== 'leader' || hardState.term === this.#term) return;
@@ -81,7 +90,10 @@ export class ForwardedProposals {
   }
 }
 
-/** The request itself may come yet. */
+/**
+ * Returns true for a `not-received` answer, which must not be cached because the request itself may still
+ * arrive.
+ */
 function isOpen(answer: ProposeAnswer): boolean {
   return !answer.accepted && answer.reason === 'not-received';
 }

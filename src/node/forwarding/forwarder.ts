@@ -10,36 +10,44 @@ import { overloadedAt } from '../requests/proposal-refusal.ts';
 import type { QueuedProposal } from '../requests/queued-proposal.ts';
 import { askWhetherItTakesProposals, whatItSaid } from './understanding.ts';
 
-/** A request under way. */
+/** A forwarding request that the leader has not answered yet. */
 interface Handed {
   readonly requestId: RequestId;
   readonly to: ReplicaId;
   readonly term: Term;
   readonly proposals: readonly QueuedProposal[];
-  /** The leader has heard of it, and lacks it. */
+  /**
+   * True if the next message must include the proposals: initially, and after the leader answered that it
+   * never received them.
+   */
   isLost: boolean;
 }
 
 export interface ForwarderActions {
   send(to: ReplicaId, message: Message): void;
-  /** At the end of this turn `look` is called. */
+  /** Schedules a call to `afterDrain` at the end of this event-loop turn. */
   wake(): void;
 }
 
 /**
- * The side of a replica that does not lead: hands proposals to the leader, and files whoever waits for them under the place
- * that the leader names. From there on it is as if they had been proposed here (`PendingRequests`).
+ * The follower's side of proposal forwarding. It sends proposals to the leader, and registers their callers
+ * under the log position that the leader reports. From then on they are handled like local proposals (see
+ * `PendingRequests`).
  *
- * One request is under way at a time, and what is proposed meanwhile goes with the next one: so entries stand in the log in
- * the order of their calls, and the leader need remember no more than the last of each member. Until it is answered, the
- * leader is asked in each interval of heartbeats what became of it, and what was lost is sent again.
+ * One request is in flight at a time, and proposals made in the meantime go into the next request. Entries
+ * are therefore appended in call order, and the leader needs to remember only the last request of each
+ * member. Until a request is answered, the follower asks about it once per heartbeat interval, and resends it
+ * if it was lost.
  *
- * - **The leader changes.** Whoever is gone answers no more, so once another leads, the outcome of what is under way is
- *   unknown. Until then the former one is still asked: if it only stepped down, it says where the proposals stand, or that
- *   it never proposed them; then they go to the next leader.
- * - **An answer comes late.** Its request is not under way any more, and it means nothing. One that comes after its entry was
- *   applied here finds the result in `PendingRequests`, which keeps some for as long as a request is under way.
- * - **This replica is started again.** Its boot stands in the id of each request, so no answer is taken for that of another.
+ * - **The leader changes.** The old leader may never answer, so the outcome of the in-flight request is
+ *   unknown once a new leader is known. Until then the old leader is still asked. If it only stepped down, it
+ *   reports either the log position or that it never appended the proposals, which then go to the next
+ *   leader.
+ * - **An answer is late.** If its request is no longer in flight, it is ignored. If its entries were already
+ *   applied here, the results come from `PendingRequests`, which caches recent results while a request is in
+ *   flight.
+ * - **This replica restarts.** Request ids include the boot number, so an answer to an earlier boot's request
+ *   never matches.
  */
 export class Forwarder {
   readonly #state: RaftState;
@@ -48,10 +56,16 @@ export class Forwarder {
   readonly #actions: ForwarderActions;
   #handed: Handed | null = null;
   #lastSequence = 0;
-  /** What is known of the leader of this term. `null`: it was not asked yet, or has not answered. */
+  /**
+   * The known state of the leader of `term`. `takes` says whether it accepts forwarded proposals, and is null
+   * until it has answered the capability probe.
+   */
   #leader: { readonly term: Term; readonly takes: boolean | null; readonly isDeposed: boolean } =
     unknownIn(0);
-  /** Until an answer comes, or is asked for again. */
+  /**
+   * The retry timer. It is set while the forwarder waits for an answer from the leader, or pauses before
+   * resending.
+   */
   #timer: TimerHandle | null = null;
 
   constructor(state: RaftState, clock: Clock, outgoing: OutgoingProposals, actions: ForwarderActions) {
@@ -61,7 +75,9 @@ export class Forwarder {
     this.#actions = actions;
   }
 
-  /** Called after every drain. */
+  /**
+   * Reacts to leader changes and forwards waiting proposals. Called after every drain of the core's effects.
+   */
   look(): void {
     if (this.#handed === null && this.#outgoing.isEmpty) return;
     const { term } = this.#state.hardState;
@@ -97,7 +113,11 @@ export class Forwarder {
     this.#actions.wake();
   }
 
-  /** @returns whether it answered a question of this object. */
+  /**
+   * Handles the leader's answer to the capability probe, which arrives as a `RepairAnswer`.
+   *
+   * @returns false if the message is an ordinary repair answer.
+   */
   onRepairAnswer(from: ReplicaId, answer: RepairAnswer): boolean {
     const said = whatItSaid(answer);
     if (said === null) return false;
@@ -111,11 +131,15 @@ export class Forwarder {
     return true;
   }
 
-  /** The boot has ended. */
+  /**
+   * Stops forwarding when the storage closes or fails. The in-flight proposals fail with `OutcomeUnknown`.
+   */
   stop(): void {
     this.#disarm();
     if (this.#handed !== null) {
-      this.#leaveInDoubt(`this replica left off before ${this.#handed.to.id} said whether it took it`);
+      this.#leaveInDoubt(
+        `this replica stopped or reopened its storage before ${this.#handed.to.id} confirmed the forwarded command`,
+      );
     }
     this.#outgoing.giveBack();
   }
@@ -125,7 +149,7 @@ export class Forwarder {
     const to = owed.acknowledgement?.leader;
     if (to === undefined) return;
     if (stall.diskNearlyFull) {
-      // It would be committed, and never applied here.
+      // A forwarded command would be committed, but this replica could not store and apply it.
       this.#outgoing.refuse(overloadedAt(null, 'disk-nearly-full'));
       return;
     }

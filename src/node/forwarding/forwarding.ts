@@ -10,15 +10,18 @@ import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
 import { sayThatProposalsAreTaken } from './understanding.ts';
 
-/** What the replica's loop does for it. */
+/** Callbacks from proposal forwarding into the replica's event loop. */
 export interface ForwardingActions {
   input(give: (now: number, core: Raft) => void): void;
   send(envelope: Envelope): void;
-  /** At the end of this turn the loop looks at everything. */
+  /** Schedules a drain of the core's effects at the end of this event-loop turn. */
   wake(): void;
 }
 
-/** What a boot does about proposals that one replica hands to another: it hands its own to the leader, or leads and takes them. */
+/**
+ * Proposal forwarding for one opening of the storage. As a follower it forwards local proposals to the
+ * leader, and as the leader it accepts the proposals of other replicas.
+ */
 export class Forwarding {
   readonly #boot: Boot;
   readonly #actions: ForwardingActions;
@@ -50,7 +53,10 @@ export class Forwarding {
     });
   }
 
-  /** Called after every drain. */
+  /**
+   * Lets both sides of forwarding react to the core's new state. Called after every drain of the core's
+   * effects.
+   */
   look(): void {
     this.#forwarded.look();
     this.#forwarder.look();
@@ -60,7 +66,11 @@ export class Forwarding {
     this.#forwarder.stop();
   }
 
-  /** @returns whether the envelope was about proposals that are handed on, and is done with. */
+  /**
+   * Handles an incoming forwarding message or capability probe.
+   *
+   * @returns true if the envelope was consumed.
+   */
   receive(envelope: Envelope): boolean {
     const { from, message } = envelope;
     switch (message.kind) {

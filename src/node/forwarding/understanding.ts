@@ -1,15 +1,19 @@
 import type { RepairAnswer, RepairRequest } from '../../raft/message.ts';
 
 /**
- * Whether another replica takes proposals that are handed on. A release that does not would drop the connection on which such
- * a message came. So it is asked in words that every release knows: for an entry that no log can have. An earlier one answers
- * that it does not hold it; one that takes proposals, that it is in a snapshot, which cannot be either.
+ * The log index used to probe whether the leader accepts forwarded proposals.
  *
- * The question is of the leader of one term, and that is one run of one replica: a restart ends its leadership. Until others notice
- * that it was restarted, as an earlier release perhaps, its connections tell (`TcpOutbound.takesProposals`).
+ * An older release would drop the connection on receiving a forwarded proposal. So the probe is a message
+ * that every release understands: a repair request for an index that no log can reach. An older release
+ * answers that it does not hold the entry. A release that supports forwarding answers that the entry was
+ * compacted, which is otherwise impossible.
+ *
+ * The answer is valid for the leader of one term, which is a single run of a single replica, because a
+ * restart ends its leadership. If the leader is restarted as an older release, the transport detects this per
+ * connection (`TcpOutbound.takesProposals`) until the other replicas notice the restart.
  */
 const ENTRY = Number.MAX_SAFE_INTEGER;
-/** The boot of no replica, so no repair is ever meant. */
+/** A boot number that no replica ever has, so a probe cannot be confused with a real repair request. */
 const NO_BOOT = 0;
 
 export function askWhetherItTakesProposals(term: number): RepairRequest {
@@ -23,14 +27,17 @@ export function askWhetherItTakesProposals(term: number): RepairRequest {
   };
 }
 
-/** null: that was not the question. */
+/**
+ * Answers that this replica accepts forwarded proposals. Returns null if the request is not a capability
+ * probe.
+ */
 export function sayThatProposalsAreTaken({ requestId, from }: RepairRequest): RepairAnswer | null {
   return requestId.boot === NO_BOOT && from === ENTRY
     ? { kind: 'RepairAnswer', requestId, held: false, reason: 'compacted' }
     : null;
 }
 
-/** null: that is no answer to the question. */
+/** Parses the answer to a capability probe. Returns null for an ordinary repair answer. */
 export function whatItSaid(answer: RepairAnswer): { readonly term: number; readonly takes: boolean } | null {
   const { requestId, held } = answer;
   if (requestId.boot !== NO_BOOT || held) return null;

@@ -5,7 +5,10 @@ export interface SignalWatcher {
   onAborted(reason: unknown): void;
 }
 
-/** Who waits for one signal. However many requests share it, they are one listener: of more than ten Node says that they leak. */
+/**
+ * The requests that watch one `AbortSignal`. They share a single listener, because Node warns about a
+ * possible leak when there are more than ten.
+ */
 export class SignalWatchers {
   static readonly #all = new WeakMap<AbortSignal, SignalWatchers>();
   readonly #signal: AbortSignal;
@@ -39,7 +42,10 @@ export class SignalWatchers {
   }
 }
 
-/** Said before anything is begun: a timer would be left behind, and end the process when it fires. */
+/**
+ * Returns an error if `signal` is not an `AbortSignal`. This must be checked before a request starts: failing
+ * later would leave its timer behind, and the timer would crash the process when it fired.
+ */
 export function signalMistake(signal: unknown): TypeError | null {
   if (signal === undefined || signal === null) return null;
   const { aborted, addEventListener } = signal as Partial<AbortSignal>;

@@ -3,7 +3,7 @@ import { AwaitingCaller } from './caller.ts';
 import { ownTimers } from './common-timer.ts';
 import { type GiveUp, Request, type RequestLimits } from './request.ts';
 
-/** A request of a kind that is seldom made, with a promise and a timer of its own. */
+/** A request with its own promise and timer, for infrequent operations such as membership changes. */
 export class AwaitedRequest<T> extends Request<T> {
   readonly promise: Promise<T>;
 

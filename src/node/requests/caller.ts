@@ -1,10 +1,13 @@
-/** Hears what came of a call, once. Whoever tells it is in the midst of their own work: it must neither throw nor take long. */
+/**
+ * Receives the outcome of a call, exactly once. The methods are invoked synchronously from the node's own
+ * work, so they must be fast and must not throw.
+ */
 export interface Caller<T> {
   resolve(value: T): void;
   reject(error: unknown): void;
 }
 
-/** One who waits for a promise. */
+/** A `Caller` that exposes the outcome as a promise. */
 export class AwaitingCaller<T> implements Caller<T> {
   resolve: (value: T) => void = notYet;
   reject: (error: unknown) => void = notYet;
@@ -14,7 +17,7 @@ export class AwaitingCaller<T> implements Caller<T> {
   });
 }
 
-/** What came of the call, once that is known. */
+/** Passes the outcome of a promise to `caller` once the promise settles. */
 export function tell<T>(caller: Caller<T>, outcome: Promise<T>): void {
   outcome.then(
     (value) => caller.resolve(value),

@@ -5,7 +5,7 @@ import type { RequestedChange } from './requested-change.ts';
 const ID = /^[A-Za-z0-9._-]{1,64}$/;
 const INCARNATION = /^[0-9a-f]{16}$/;
 
-/** Every part that a change can have; one that is missing here does not compile. */
+/** All fields of a membership change. The type makes an omission a compile error. */
 const KNOWN: Readonly<Record<keyof RequestedChange, true>> = {
   add: true,
   remove: true,
@@ -15,12 +15,12 @@ const KNOWN: Readonly<Record<keyof RequestedChange, true>> = {
   update: true,
 };
 
-/** Why nobody can be reached there; null: somebody may be. */
+/** Returns why an address is invalid for the transport, or null if it is valid. */
 type AddressMistake = (address: string) => string | null;
 
 /**
- * What makes no sense in a change of the membership, one sentence each. It often comes as JSON from an operator, and what an entry of the log
- * cannot hold would stop whoever reads it.
+ * Validates a membership change, and returns one message per problem. A change often arrives as JSON from an
+ * operator, and a value that a log entry cannot represent would stop every replica that reads the entry.
  */
 export function changeMistakes(change: unknown, addressMistake: AddressMistake): string[] {
   const memberMistakes = (member: unknown, at: string): string[] => [
@@ -72,7 +72,7 @@ function fieldsMistakes(member: unknown, at: string): string[] {
       at,
       'address',
       (value) => matches(value, /./),
-      'where its transport can be reached',
+      "the address of the member's transport",
     ),
     ...fieldMistakes(
       member,
@@ -87,8 +87,9 @@ function fieldsMistakes(member: unknown, at: string): string[] {
 const MEMBER_FIELDS = ['id', 'incarnation', 'address', 'metadata', 'role'];
 
 /**
- * Members come from `status()` and from inventories, with fields that mean nothing here. One that is nearly a field that is
- * missing, or names a member where `by` is missing, was meant for it.
+ * Reports unknown fields that are probably typos. Other unknown fields are allowed, because member objects
+ * often come from `status()` or an inventory. A field is reported if its name is close to that of a known
+ * field, or if it holds a member while `by` is missing.
  */
 function misspelled(item: unknown, at: string, known: readonly string[]): string[] {
   if (!isOptions(item)) return [];
@@ -100,10 +101,13 @@ function misspelled(item: unknown, at: string, known: readonly string[]): string
       if (typeof value !== 'string' && !isOptions(value)) return false;
       return missing.some((other) => isNearly(name, other)) || wasToOverride(item, name);
     })
-    .map(([name]) => `${at}.${name}: no such field; there are ${known.join(', ')}`);
+    .map(([name]) => `${at}.${name}: unknown field; valid fields are ${known.join(', ')}`);
 }
 
-/** As in `{ ...member, adress }`. An `address2` is one more, and no slip. */
+/**
+ * Detects a misspelled override, as in `{ ...member, adress }`. A name such as `address2` is an extra field,
+ * not a typo.
+ */
 function wasToOverride(item: Change, name: string): boolean {
   return ['address', 'metadata'].some(
     (field) =>
@@ -114,7 +118,10 @@ function wasToOverride(item: Change, name: string): boolean {
   );
 }
 
-/** But for capitals, and one letter too many, too few, wrong, or before its neighbour. */
+/**
+ * Returns whether two names are equal apart from case and one inserted, deleted, replaced or transposed
+ * letter. Names shorter than four letters may differ only in case.
+ */
 function isNearly(name: string, other: string): boolean {
   const [one, two] = [name.toLowerCase(), other.toLowerCase()];
   const longest = Math.max(one.length, two.length);
@@ -130,7 +137,10 @@ function isNearly(name: string, other: string): boolean {
   );
 }
 
-/** Committed, it would be told to everybody as the place of this member. */
+/**
+ * Validates the member's address with the transport. Once committed, an invalid address would be used by
+ * every replica.
+ */
 function unreachable(member: unknown, at: string, addressMistake: AddressMistake): string[] {
   const address = isOptions(member) ? member.address : undefined;
   const mistake = typeof address === 'string' && address !== '' ? addressMistake(address) : null;
@@ -139,10 +149,10 @@ function unreachable(member: unknown, at: string, addressMistake: AddressMistake
 
 function idMistakes(named: unknown, at: string): string[] {
   if (!isOptions(named)) return [`${at}: expected an object with an id, found ${shown(named)}`];
-  return matches(named.id, ID) ? [] : [`${at}.id: ${shown(named.id)} is no id`];
+  return matches(named.id, ID) ? [] : [`${at}.id: ${shown(named.id)} is not a valid id`];
 }
 
-/** Of a field that may be left out. */
+/** Validates a field of a member, unless the field is omitted. */
 function fieldMistakes(
   member: unknown,
   at: string,

@@ -1,18 +1,18 @@
 import type { Clock, TimerHandle } from '../../doors/clock.ts';
 import { type Place, Row } from '../row.ts';
 
-/** Whoever waits for a timer. */
+/** An object that is notified when its timer fires. */
 export interface Timed {
   onDue(): void;
 }
 
-/** What a request asks of a clock. */
+/** The timer operations that a request needs. */
 export interface Timers {
   setTimer(delayMs: number, timed: Timed): TimerHandle;
   clearTimer(handle: TimerHandle): void;
 }
 
-/** One of the clock for each. */
+/** Returns `Timers` that use a separate clock timer for each request. */
 export function ownTimers(clock: Pick<Clock, 'setTimer' | 'clearTimer'>): Timers {
   return {
     setTimer: (delayMs, timed) => clock.setTimer(delayMs, () => timed.onDue()),
@@ -21,16 +21,20 @@ export function ownTimers(clock: Pick<Clock, 'setTimer' | 'clearTimer'>): Timers
 }
 
 /**
- * Timers for requests. Nearly all have the same time, and end long before it is over: they wait in one row behind one timer of
- * the clock, since one of its own costs a request more than all the rest of it. Other times have their own.
+ * Timers for request timeouts. Nearly all requests have the same timeout and finish long before it expires,
+ * so they wait in one queue behind a single clock timer. A timer per request would cost more than the rest of
+ * the request. Requests with any other timeout get their own timer.
  */
 export class CommonTimer implements Timers {
   readonly #clock: Clock;
   readonly #others: Timers;
   readonly #commonMs: number;
-  /** In the order in which they are due: all wait for as long. */
+  /** The queued timers. All have the same delay, so insertion order is also expiry order. */
   readonly #row = new Row<Waiting>();
-  /** Left running when the row is empty: the next request begins soon, and finds it. */
+  /**
+   * The shared clock timer. It keeps running when the queue empties, because the next request is likely to
+   * reuse it soon.
+   */
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
@@ -56,7 +60,10 @@ export class CommonTimer implements Timers {
     if (this.#isStopped) this.#disarmIfEmpty();
   }
 
-  /** No more requests will come: once those that wait have ended, nothing is left that keeps the process. */
+  /**
+   * Signals that no more requests will start. Once the pending ones finish, the shared timer is cleared so
+   * that it does not keep the process alive.
+   */
   stop(): void {
     this.#isStopped = true;
     this.#disarmIfEmpty();
@@ -77,7 +84,8 @@ export class CommonTimer implements Timers {
       this.#row.leave(place);
       waiting.timed.onDue();
     }
-    // Only now: what one of them began finds its place in the row.
+    // Clear the handle last, so that a request started by an `onDue` callback joins the queue without setting
+    // a second timer.
     this.#timer = null;
   }
 

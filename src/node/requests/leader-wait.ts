@@ -5,17 +5,17 @@ import type { RaftNodeEvents } from '../observing/events.ts';
 import { AwaitedRequest } from './awaited-request.ts';
 import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 
-/** What is asked of the node that waits. */
+/** The node state that `LeaderWait` reads. */
 export interface LeaderSource {
   leader(): LeaderAddress | null;
-  /** undefined while it runs; then why it stopped. */
+  /** Returns undefined while the node runs. After it stops, returns the cause, or null for a normal close. */
   stopped(): Error | null | undefined;
   whyNone(): string;
 }
 
 /**
- * Who waits for a leader to be known. However many they are, there is one listener for each event: of more than ten Node
- * says that they leak.
+ * The pending `waitForLeader` calls of a node. They share one listener per event, because Node warns about a
+ * possible leak when there are more than ten.
  */
 export class LeaderWait {
   readonly #node: EventEmitter<RaftNodeEvents>;
@@ -29,10 +29,15 @@ export class LeaderWait {
     this.#clock = clock;
   }
 
-  /** Resolves once a leader is known, with its id and address. @throws ReadFailed, Closed */
+  /**
+   * Resolves with the leader's id and address once a leader is known.
+   *
+   * @throws ReadFailed on timeout or abort, or Closed if the node stops.
+   */
   wait(options: RequestOptions & { readonly timeoutMs: number }): Promise<LeaderAddress> {
     const stopped = this.#source.stopped();
-    // Whoever has no time to wait asks whether there is one at present.
+    // Only the signal is validated, so that a caller can pass a timeout of 0 to ask whether a leader is known
+    // right now.
     const refused =
       stopped === undefined ? refusalOf({ signal: options.signal }, neverBegan) : new Closed(stopped);
     if (refused !== null) return Promise.reject(refused);
@@ -48,7 +53,7 @@ export class LeaderWait {
   #add(request: AwaitedRequest<LeaderAddress>): void {
     this.#waiting.add(request);
     if (this.#waiting.size > 1) return;
-    // The leader's address comes with the configuration, which may follow it.
+    // The leader's address is part of the configuration, which may arrive after the leader change.
     this.#node.on('leader-changed', this.#look).on('configuration-changed', this.#look);
     this.#node.on('stopped', this.#onStopped);
   }
@@ -75,4 +80,4 @@ export class LeaderWait {
 }
 
 const neverBegan: GiveUp = (_inLog, why, cause) =>
-  new ReadFailed(`nobody waited for a leader: ${why}`, { cause });
+  new ReadFailed(`the wait for a leader was not started: ${why}`, { cause });

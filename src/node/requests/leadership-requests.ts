@@ -11,15 +11,15 @@ interface Asked {
   readonly leadershipTransferId: RequestId;
   readonly to: NodeId;
   readonly request: AwaitedRequest<LeaderAddress>;
-  /** It leads no more, and waits to hear who does. */
+  /** True once this replica has stepped down and is waiting to learn who the new leader is. */
   steppedDown: boolean;
-  /** Called as soon as this replica has stepped down, or keeps leading. */
+  /** Called when the transfer ends on this replica, whether it stepped down or remains the leader. */
   readonly onEnded: () => void;
 }
 
-const nobody = 'this replica does not lead; its storage is being reopened';
+const nobody = 'this replica is not the leader; its storage is being reopened';
 
-/** Who waits for which hand-over of leadership. The core's events say what becomes of it. */
+/** Tracks the callers that wait for a leadership transfer, and settles them from the Raft core's events. */
 export class LeadershipRequests {
   readonly #clock: Clock;
   readonly #withCore: WithCore;
@@ -40,8 +40,8 @@ export class LeadershipRequests {
   }
 
   /**
-   * Hands over to the fittest, or waits for the hand-over that is under way: resolves when this replica has stepped
-   * down, or it is clear that it will not. Never rejects.
+   * Transfers leadership to the most suitable voter, or joins the transfer in progress. Resolves once this
+   * replica has stepped down or the transfer has failed. Never rejects.
    */
   leaveTheLead(timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
@@ -57,7 +57,7 @@ export class LeadershipRequests {
     });
   }
 
-  /** @throws NotLeader, StepDownRefused */
+  /** @throws NotLeader if this replica is not the leader, or StepDownRefused if it is the only voter. */
   stepDown(): void {
     const answer = this.#withCore((now, core) => ({
       result: core.stepDown(now),
@@ -69,13 +69,13 @@ export class LeadershipRequests {
     if (!answer.result.accepted) throw new StepDownRefused();
   }
 
-  /** What the core told of itself. */
+  /** Updates the pending transfers from an event of the Raft core. */
   onEvent(event: RaftEvent): void {
     if (event.kind === 'leadership-transfer-ended') this.#onEnded(event);
     else if (event.kind === 'leader-changed' && event.leader !== null) this.#onLeader(event.leader);
   }
 
-  /** The node stopped. */
+  /** Rejects all pending transfers with `Closed`. Called when the node stops. */
   stop(cause: Error | null): void {
     for (const { request } of this.#asked.splice(0)) request.fail(new Closed(cause));
   }
@@ -114,7 +114,7 @@ export class LeadershipRequests {
         this.#asked = this.#asked.filter((one) => one !== asked);
       }),
     };
-    // The core has it.
+    // The core has started the transfer, so a timeout or abort now leaves the outcome unknown.
     asked.request.inLog = true;
     this.#asked.push(asked);
     return asked.request.promise;
@@ -137,8 +137,8 @@ export class LeadershipRequests {
         const why =
           outcome === 'timed-out'
             ? `${to} did not take over in time, though it still may`
-            : `${to} is no voter any more`;
-        asked.request.fail(new TransferFailed(outcome, `${why}; this replica goes on leading`));
+            : `${to} is no longer a voter`;
+        asked.request.fail(new TransferFailed(outcome, `${why}; this replica remains the leader`));
       }
     }
   }
@@ -155,7 +155,11 @@ export class LeadershipRequests {
 }
 
 const giveUp: GiveUp = (isBegun, why, cause) =>
-  new TransferFailed('gave-up', `${isBegun ? 'it may still happen' : 'nothing was begun'}: ${why}`, {
-    cause,
-    isBegun,
-  });
+  new TransferFailed(
+    'gave-up',
+    `${isBegun ? 'the transfer may still happen' : 'the transfer was not started'}: ${why}`,
+    {
+      cause,
+      isBegun,
+    },
+  );

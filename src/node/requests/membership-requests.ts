@@ -12,43 +12,61 @@ import { AwaitedRequest } from './awaited-request.ts';
 import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 import { type RequestedChange, resolveChange } from './requested-change.ts';
 
+/** The options of `changeMembership`. */
 export interface MembershipOptions extends RequestOptions {
-  /** Compare-and-set: the change is refused unless the configuration still has this id. */
+  /**
+   * Compare-and-set: the change is refused unless the current configuration has this id
+   * (`status().configuration.id`). Default: no check.
+   */
   readonly expected?: ConfigurationId | undefined;
-  /** Called with each step. */
+  /**
+   * Called each time the change makes progress. An exception that it throws is rethrown as an uncaught
+   * exception.
+   */
   readonly onProgress?: ((progress: MembershipProgress) => void) | undefined;
 }
 
-/** Runs at once, with the core of the present boot; null while there is none. */
+/**
+ * Runs `act` immediately on the current Raft core and returns its result. Returns null if no core is running.
+ */
 export type WithCore = <T>(act: (now: number, core: Raft) => T) => T | null;
 
 interface Asked {
   readonly change: RequestedChange;
   readonly options: MembershipOptions;
   readonly request: AwaitedRequest<Configuration>;
-  /** Of the configuration that it is to change; null: of any. */
+  /** The id that the current configuration must have, or null to accept any. */
   expected: ConfigurationId | null;
-  /** What it waits for; null once the core has it. */
+  /** The precondition that the change is waiting for. Null once the core has accepted the change. */
   waitsFor: Awaited | null;
-  /** As the core has it. */
+  /** The change as submitted to the core, with addresses and incarnations filled in. */
   resolved: MembershipChange | null;
 }
 
-/** Newcomers that have not asked to join, the first entry of a new leader, or one in which it notes what a member said of itself. */
+/**
+ * A precondition of a membership change:
+ *
+ * - `newcomers`: these servers must first ask to join.
+ * - `own-term`: a new leader must first commit an entry of its own term.
+ * - `note`: an automatic update of a member's own details, such as its address, must first commit.
+ */
 type Awaited = { readonly newcomers: readonly NodeId[] } | 'own-term' | 'note';
 
 const TIMEOUT_MS = 60_000;
-const notServing = 'this replica does not lead; its storage is being reopened';
+const notServing = 'this replica is not the leader; its storage is being reopened';
 
 /**
- * Who waits for which change of the membership. A change waits here for the newcomers it names, whose
- * incarnation and address it takes from their own request to join, and for a new leader to commit its first entry; then the core
- * has it, and its events say what becomes of it. Whoever gives up waiting leaves the change running.
+ * Tracks the callers that wait for a membership change.
+ *
+ * A change first waits here until the new servers that it names have asked to join, which supplies their
+ * incarnations and addresses, and until a new leader has committed its first entry. It is then submitted to
+ * the Raft core, whose events determine the outcome. If the caller stops waiting after that, the change
+ * continues.
  */
 export class MembershipRequests {
   readonly #clock: Clock;
   readonly #withCore: WithCore;
-  /** In the order of the calls. */
+  /** The changes that have not been submitted to the core yet, in call order. */
   #waiting: Asked[] = [];
   readonly #running = new Map<string, Asked>();
   readonly #aborting = new Map<string, AwaitedRequest<Configuration>[]>();
@@ -73,7 +91,7 @@ export class MembershipRequests {
         { timeoutMs: options.timeoutMs ?? TIMEOUT_MS, signal: options.signal },
         (inLog, why, cause) =>
           inLog
-            ? new OutcomeUnknown(`the change of the membership goes on: ${why}`, { cause })
+            ? new OutcomeUnknown(`the membership change is still in progress: ${why}`, { cause })
             : waitedInVain(asked.waitsFor, why, cause),
         () => this.#forget(asked),
       ),
@@ -82,7 +100,10 @@ export class MembershipRequests {
     return asked.request.promise;
   }
 
-  /** Gives up whatever change is under way, here or in the core, and resolves with what is in force then. */
+  /**
+   * Aborts the membership change in progress, whether it is still waiting here or already in the core.
+   * Resolves with the resulting configuration.
+   */
   abort(options: RequestOptions): Promise<Configuration> {
     const refused = refusalOf(options, giveUpAbort);
     if (refused !== null) return Promise.reject(refused);
@@ -111,7 +132,7 @@ export class MembershipRequests {
     return request.promise;
   }
 
-  /** What the core told of itself. */
+  /** Updates the pending changes from an event of the Raft core. */
   onEvent(event: RaftEvent): void {
     if (event.kind === 'membership-progress') {
       this.#tellProgress(this.#running.get(keyOf(event.changeId)), event.progress);
@@ -122,18 +143,18 @@ export class MembershipRequests {
     }
   }
 
-  /** The node stopped. */
+  /** Rejects all pending changes and aborts. Called when the node stops. */
   stop(cause: Error | null): void {
     this.#stopped = { cause };
     for (const { request } of [...this.#waiting, ...this.#running.values()]) {
       request.fail(
         request.inLog
-          ? new OutcomeUnknown('the change of the membership goes on: the node was stopped', { cause })
+          ? new OutcomeUnknown('the membership change may still complete: the node was stopped', { cause })
           : new Closed(cause),
       );
     }
     for (const request of [...this.#aborting.values()].flat()) {
-      request.fail(new OutcomeUnknown('the abort goes on: the node was stopped', { cause }));
+      request.fail(new OutcomeUnknown('the abort may still complete: the node was stopped', { cause }));
     }
     this.#aborting.clear();
   }
@@ -144,7 +165,8 @@ export class MembershipRequests {
       const { state } = core;
       const configuration = currentConfiguration(state);
       const resolved = resolveChange(asked.change, state);
-      // Whoever does not lead, or is asked about another configuration, refuses before it looks at the change.
+      // If this replica is not the leader, or the expected configuration does not match, let the core refuse
+      // for that reason before the change itself is examined.
       if (state.role === 'leader' && (expected === null || expected === configuration.id)) {
         if ('refused' in resolved) return new MembershipRefused(resolved.refused, resolved.why);
         if ('missing' in resolved) {
@@ -174,13 +196,19 @@ export class MembershipRequests {
     return 'waits';
   }
 
-  /** Without a core nothing was proposed; one that stopped half way may have appended it. */
+  /**
+   * Returns the error for a request that got no answer from the core. If no core was running, nothing was
+   * proposed. If the core failed part way, it may have appended the entry.
+   */
   #notAnswered(): Error {
     if (this.#stopped === null) return new MembershipRefused('not-leader', notServing);
-    return new OutcomeUnknown('the replica stopped while it proposed this', this.#stopped);
+    return new OutcomeUnknown('the replica stopped while proposing the membership change', this.#stopped);
   }
 
-  /** A listener's exception is its owner's. */
+  /**
+   * Calls `onProgress`. An exception from it is rethrown as an uncaught exception, and does not affect the
+   * replica.
+   */
   #tellProgress(asked: Asked | undefined, progress: MembershipProgress): void {
     try {
       asked?.options.onProgress?.(progress);
@@ -204,19 +232,22 @@ export class MembershipRequests {
     const configuration = this.#withCore((_now, core) => currentConfiguration(core.state));
     if (outcome === 'superseded' || configuration === null) {
       const unknown = new OutcomeUnknown(
-        `the change of the membership has no leader here any more: ${reason}`,
+        `this replica no longer leads the membership change, so its outcome is unknown: ${reason}`,
       );
       for (const request of [asked, ...aborts]) request?.fail(unknown);
       return;
     }
     if (outcome === 'completed') asked?.succeed(configuration);
-    else asked?.fail(new MembershipAborted(`the membership is as it was: ${reason}`));
+    else asked?.fail(new MembershipAborted(`the membership is unchanged: ${reason}`));
     for (const request of aborts) request.succeed(configuration);
   }
 
   /**
-   * Where a newcomer is named by its id alone, its last word counts: an earlier life may have asked before its folder was emptied,
-   * and the change that waited for that one begins again with the one that is there.
+   * Restarts an aborted change if a server that it names only by id has since asked to join with a different
+   * incarnation. This happens when the server asked once, had its directory wiped, and asked again. The
+   * latest join request wins.
+   *
+   * @returns true if the change was restarted.
    */
   #beganAnew(asked: Asked): boolean {
     const configuration = this.#withCore((_now, { state }) => {
@@ -225,7 +256,8 @@ export class MembershipRequests {
       return state.role === 'leader' && isAnother ? currentConfiguration(state) : null;
     });
     if (configuration === null) return false;
-    // What it was to be when it was asked for, it was; since then only this change came, and went.
+    // The expected id matched when the change started, and only this change and its abort have been applied
+    // since.
     if (asked.expected !== null) asked.expected = configuration.id;
     asked.request.inLog = false;
     this.#propose(asked);
@@ -247,10 +279,13 @@ const giveUpChange: GiveUp = (_inLog, why, cause) =>
 
 const giveUpAbort: GiveUp = (inLog, why, cause) =>
   inLog
-    ? new OutcomeUnknown(`the abort goes on: ${why}`, { cause })
+    ? new OutcomeUnknown(`the abort is still in progress: ${why}`, { cause })
     : new ProposalDropped(`the abort was not proposed: ${why}`, { cause });
 
-/** Nobody asked for that change, and it is over with one entry. */
+/**
+ * Returns whether the change in progress is an automatic one, such as an address update, that completes with
+ * a single entry.
+ */
 function isNote({ change, leadershipTransfer }: RaftState): boolean {
   if (change === null || leadershipTransfer !== null) return false;
   return change.automatic && !change.plan.needsJoint && change.catchUp.length === 0;
@@ -258,11 +293,11 @@ function isNote({ change, leadershipTransfer }: RaftState): boolean {
 
 function waitedInVain(waitsFor: Awaited | null, why: string, cause: unknown): MembershipRefused {
   if (waitsFor === 'note') {
-    const sentence = `nothing was proposed; what a member said of itself is not committed yet: ${why}`;
+    const sentence = `nothing was proposed; an automatic update of a member's details is not committed yet: ${why}`;
     return new MembershipRefused('change-in-progress', sentence, { cause });
   }
   if (waitsFor === null || waitsFor === 'own-term') {
-    const sentence = `nothing was proposed; this leader has committed nothing of its own term: ${why}`;
+    const sentence = `nothing was proposed; this leader has not committed an entry of its own term yet: ${why}`;
     return new MembershipRefused('term-not-committed', sentence, { cause });
   }
   const { newcomers } = waitsFor;

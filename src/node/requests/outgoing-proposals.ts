@@ -3,7 +3,7 @@ import type { Instruments } from '../observing/instruments.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
-/** Proposals that wait to be handed to another replica, which leads; in the order of their calls. */
+/** Proposals that are waiting to be forwarded to the leader, in call order. */
 export class OutgoingProposals {
   readonly #batchBytesMax: number;
   readonly #pending: PendingRequests;
@@ -12,7 +12,10 @@ export class OutgoingProposals {
   #proposals: QueuedProposal[] = [];
   #bytes = 0;
 
-  /** @param giveBack - to whoever asks the core of this replica. */
+  /**
+   * @param returnToQueue - Returns proposals to the local queue, which offers them to this replica's own
+   *   core.
+   */
   constructor(
     batchBytesMax: number,
     pending: PendingRequests,
@@ -29,7 +32,7 @@ export class OutgoingProposals {
     return this.#proposals.length === 0;
   }
 
-  /** Of commands. */
+  /** The total size of the waiting commands, in bytes. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -40,8 +43,11 @@ export class OutgoingProposals {
   }
 
   /**
-   * What the next message holds; none if nobody waits any more. From now on nobody here knows whether the leader proposes
-   * them, and what is applied is remembered until it has said so, and `settled` is called.
+   * Takes the batch for the next message to the leader. The batch is empty if all waiting proposals have
+   * already settled.
+   *
+   * From this point it is unknown whether the leader appends the batch. So the outcomes of applied entries
+   * are cached until the leader has answered and `settled` is called.
    */
   next(): readonly QueuedProposal[] {
     this.#proposals = this.#proposals.filter(({ request }) => !request.settled);
@@ -52,12 +58,15 @@ export class OutgoingProposals {
     return batch;
   }
 
-  /** Nothing is under way any more. */
+  /** Stops caching the outcomes of applied entries. Called once no batch is in flight. */
   settled(): void {
     this.#pending.forget();
   }
 
-  /** The leader has them in its log, the first one there. */
+  /**
+   * Records that the leader appended the batch, starting at the given index, and registers each proposal to
+   * wait for its entry.
+   */
   appended(
     batch: readonly QueuedProposal[],
     { index: from, term }: { readonly index: Index; readonly term: Term },
@@ -70,14 +79,20 @@ export class OutgoingProposals {
     }
   }
 
-  /** The leader did not propose them, and will not: they go first when there is another one. */
+  /**
+   * Requeues a batch that the leader did not append and never will. The batch goes first when forwarding
+   * resumes.
+   */
   putBack(batch: readonly QueuedProposal[]): void {
     for (const { request } of batch) request.inLog = false;
     this.#proposals = [...batch, ...this.#proposals];
     this.#bytes = bytesOf(this.#proposals);
   }
 
-  /** This replica leads, or none is known to lead. */
+  /**
+   * Returns all waiting proposals to the local queue. Called when this replica becomes the leader, or no
+   * leader is known.
+   */
   giveBack(): void {
     this.#giveBack(this.#takeAll());
   }

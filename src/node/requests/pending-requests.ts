@@ -3,9 +3,9 @@ import { OutcomeUnknown, ProposalDropped } from '../errors.ts';
 import { RenewedMap } from '../renewed-map.ts';
 import { RecentOutcomes } from './recent-outcomes.ts';
 
-/** Somebody in this process who waits for an entry to be applied here. */
+/** A local caller that waits for an entry to be applied on this replica. */
 export interface Waiter {
-  /** The entry was applied. `result` is what the state machine returned. */
+  /** Called when the entry was applied. `result` is the value that the state machine returned. */
   succeed(result: unknown): void;
   fail(error: Error): void;
 }
@@ -17,19 +17,25 @@ interface Registered {
 }
 
 /**
- * Who waits for which entry. An entry is named by (index, term): the same index may be proposed by this
- * replica again, in a later term, while the fate of the first is still open.
+ * Maps log entries to the callers that wait for them. An entry is identified by (index, term), because this
+ * replica may propose at the same index again in a later term while the outcome of the first proposal is
+ * still unknown.
  */
 export class PendingRequests {
   readonly #byIndex = new RenewedMap<Index, Registered>();
-  /** Registered at an index that a later term of ours took again; nearly always empty. */
+  /** Waiters whose index was reused by a proposal in a later term. Nearly always empty. */
   #displaced: Registered[] = [];
   #lastAppliedTerm: Term = 0;
   #lastAppliedIndex: Index = 0;
-  /** null while nobody can register late. */
+  /**
+   * The outcomes of recently applied entries, for `registerLate`. Null while no forwarded batch is in flight.
+   */
   #recent: RecentOutcomes | null = null;
 
-  /** Waiters filed here, those who gave up waiting included: their entries may still be applied. */
+  /**
+   * The number of registered waiters. Includes those that timed out or were aborted, because their entries
+   * may still be applied.
+   */
   get size(): number {
     return this.#byIndex.size + this.#displaced.length;
   }
@@ -40,19 +46,20 @@ export class PendingRequests {
     this.#byIndex.set(index, { index, term, waiter });
   }
 
-  /** From now on outcomes are kept for those who register late. */
+  /** Starts caching the outcomes of applied entries, for waiters that register late. */
   remember(): void {
     this.#recent ??= new RecentOutcomes();
   }
 
-  /** Nobody will register late any more. */
+  /** Drops the cached outcomes. Called once no waiter can register late any more. */
   forget(): void {
     this.#recent = null;
   }
 
   /**
-   * For an entry that another replica appended: the word of that may come after the entry was applied here, or what
-   * excludes it. Then the waiter hears at once what it would have heard.
+   * Registers a waiter for an entry that the leader appended on this replica's behalf. The leader's answer
+   * may arrive after the entry, or a conflicting one, was applied here. In that case the waiter is settled
+   * immediately, with the outcome that it would have received.
    */
   registerLate(index: Index, term: Term, waiter: Waiter): void {
     const last = { index: this.#lastAppliedIndex, term: this.#lastAppliedTerm };
@@ -63,21 +70,26 @@ export class PendingRequests {
     }
     const outcome = this.#recent?.of(index);
     if (outcome === undefined)
-      waiter.fail(inDoubt(`what entry ${index} returned here is not known any more`));
+      waiter.fail(inDoubt(`the result of entry ${index} is no longer cached on this replica`));
     else if (outcome.term !== term) waiter.fail(droppedFor({ index, term: outcome.term }));
     else if (outcome.refusal !== null) waiter.fail(outcome.refusal);
     else waiter.succeed(outcome.result);
   }
 
   /**
-   * An entry was applied, so it is committed. Whoever waits for it hears the result. Whoever waits for
-   * an entry of a *lower* term at this index or above will never see it: terms never fall along a log, so
-   * no log that holds this committed entry holds theirs, and every future leader's log holds this entry
-   * (Leader Completeness, 5.4.3). Nor will whoever waits for another entry at this very index, be it of a
-   * *higher* term: a log holds one entry at an index, and a later leader that never saw theirs may have
-   * committed this older one. Nothing less proves a proposal dropped.
+   * Settles the waiters whose outcome is decided by an applied, and therefore committed, entry.
    *
-   * @param refusal - by the state machine, of the command; then there is no result.
+   * - The waiter for this entry receives the result.
+   * - A waiter for an entry of a *lower* term, at this index or above, is dropped. Terms never decrease along
+   *   a log, so no log can hold both entries, and every future leader's log holds this one (Leader
+   *   Completeness, 5.4.3).
+   * - A waiter for any other entry at this same index is dropped, even if its term is *higher*. A log holds
+   *   one entry per index, and a later leader that never saw the waiter's entry may have committed this older
+   *   one.
+   *
+   * No weaker evidence proves that a proposal was dropped.
+   *
+   * @param refusal - The error with which the state machine refused the command. If set, there is no result.
    */
   onApplied(entry: Entry, result: unknown, refusal: Error | null = null): void {
     this.#lastAppliedIndex = entry.index;
@@ -98,8 +110,9 @@ export class PendingRequests {
   }
 
   /**
-   * The state machine was restored from a snapshot whose last entry is `last`. What it covers was applied
-   * elsewhere, or overwritten; its results are not known here.
+   * Settles waiters after the state machine was restored from a snapshot that ends at `last`. Each entry that
+   * the snapshot covers was either applied elsewhere or overwritten, and its result is not known on this
+   * replica.
    */
   onRestored(last: { readonly index: Index; readonly term: Term }): void {
     this.#lastAppliedIndex = last.index;
@@ -107,11 +120,11 @@ export class PendingRequests {
       this.#lastAppliedTerm = last.term;
       this.#dropExcludedBy(last);
     }
-    const why = `a snapshot up to entry ${last.index} took the place of applying it here`;
+    const why = `this replica restored a snapshot up to entry ${last.index} instead of applying the entry`;
     this.#leaveInDoubt((registered) => registered.index <= last.index, why);
   }
 
-  /** Nothing more will be learnt here. */
+  /** Rejects all waiters with `OutcomeUnknown`. Called when this replica will apply no more entries. */
   failAll(why: string, cause?: unknown): void {
     this.#leaveInDoubt(() => true, why, cause);
   }

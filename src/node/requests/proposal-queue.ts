@@ -22,22 +22,30 @@ import {
 
 export interface ProposalLimits {
   readonly timeoutMs: number;
-  /** Requests that wait for their outcome. */
+  /** The maximum number of pending proposals. */
   readonly pendingMax: number;
-  /** Bytes of commands queued at a time; one command always fits. */
+  /**
+   * The maximum total size of the queued commands, in bytes. A single command is accepted whatever its size.
+   */
   readonly queuedBytesMax: number;
-  /** Bytes that the commands handed to the core at a time will take in memory; one command always fits. */
+  /**
+   * The maximum in-memory size of one batch passed to the core, in bytes. A batch always holds at least one
+   * command.
+   */
   readonly batchBytesMax: number;
-  /** Whether proposals go to the leader, where a call does not say. Default: they do not. */
+  /** Whether to forward proposals to the leader when a call does not specify `forward`. Default: false. */
   readonly forward?: boolean | undefined;
 }
 
 type Refused = Extract<ProposeResult, { readonly accepted: false }>;
 type Proposed = Pick<QueuedProposal, 'kind' | 'payload' | 'message'>;
 
-/** Proposals of one turn of the event loop, handed to the core as one batch at its end. */
+/**
+ * Collects the proposals of one event-loop turn, and passes them to the Raft core in batches at the end of
+ * the turn.
+ */
 export class ProposalQueue<Result> {
-  /** Those that another replica is to propose. */
+  /** The proposals that are waiting to be forwarded to the leader. */
   readonly outgoing: OutgoingProposals;
   readonly #timers: CommonTimer;
   readonly #limits: ProposalLimits;
@@ -47,7 +55,10 @@ export class ProposalQueue<Result> {
   #proposals: QueuedProposal[] = [];
   #queuedBytes = 0;
 
-  /** @param whyWaits - what keeps proposals from being committed at present, for the error of one that gives up; null: not known. */
+  /**
+   * @param whyWaits - Explains why proposals are not being committed, for the error of a proposal that times
+   *   out or is aborted. Returns null if no cause is known.
+   */
   constructor(
     clock: Clock,
     limits: ProposalLimits,
@@ -69,7 +80,7 @@ export class ProposalQueue<Result> {
     );
   }
 
-  /** Requests of this process that wait for their outcome. */
+  /** The number of proposals whose outcome is still pending. */
   get unsettled(): number {
     return this.#tally.unsettled;
   }
@@ -81,13 +92,19 @@ export class ProposalQueue<Result> {
     return result as Promise<Result>;
   }
 
-  /** Of the sessions of clients. The caller hears what became of it; of a refusal before this returns. */
+  /**
+   * Queues a session record, and reports its outcome to `caller`. An immediate refusal is reported before
+   * this method returns, unless proposals are being traced.
+   */
   proposeSession(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
     if (channels.propose.hasSubscribers) tell(caller, this.#traced('session', payload, options));
     else this.#propose({ kind: 'session', payload, message: null }, options, caller);
   }
 
-  /** This replica's own, which nobody waits for: it is no request, and neither counted nor traced as one. */
+  /**
+   * Queues an internal entry that advances session time. No caller waits for it, so it is neither traced nor
+   * counted in the request metrics.
+   */
   proposeStamp(payload: Uint8Array): void {
     if (this.#refusal({}) !== null || this.#refuseBytes(payload.length) !== null) return;
     const request = new Request(this.#timers, this.#limits, ownProposal(this.#tally));
@@ -117,7 +134,7 @@ export class ProposalQueue<Result> {
     const request = new Request(this.#timers, limits, new CountedProposal(this.#tally, kind, caller));
     const forwards = options.forward ?? this.#limits.forward ?? false;
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
-    // Field by field: a spread object takes longer than all the rest of this.
+    // List the fields explicitly: an object spread would take longer than the rest of this method.
     this.#enqueue({ kind, payload, waits, forwards, message, request });
   }
 
@@ -126,9 +143,11 @@ export class ProposalQueue<Result> {
   }
 
   /**
-   * Hands everything queued to the core, in pieces, so that of a burst that is too much as a whole the first part is
-   * taken. While leadership is being handed over it stays queued, for that takes no longer than an election.
-   * `refusal` makes the error for what the core did not take.
+   * Passes all queued proposals to the core in batches, so that the first part of an oversized burst is still
+   * accepted. During a leadership transfer the proposals stay queued, because a transfer takes no longer than
+   * an election.
+   *
+   * @param refusal - Creates the error for proposals that the core refused.
    */
   flush(
     propose: (proposals: readonly Proposal[]) => ProposeResult,
@@ -141,9 +160,12 @@ export class ProposalQueue<Result> {
       try {
         result = propose(piece.map(({ kind, payload }) => ({ kind, payload })));
       } catch (error) {
-        // The core stopped half way: whatever it had appended may still be committed by others.
+        // The core failed part way. Any entries that it had appended may still be committed by other
+        // replicas.
         for (const { request } of proposals) {
-          request.fail(new OutcomeUnknown('the replica stopped while it proposed this', { cause: error }));
+          request.fail(
+            new OutcomeUnknown('the replica stopped while proposing the command', { cause: error }),
+          );
         }
         throw error;
       }
@@ -174,14 +196,14 @@ export class ProposalQueue<Result> {
     }
   }
 
-  /** The node stopped. Refuses everything queued: it never reached the core. */
+  /** Rejects all queued proposals, none of which reached a log. Called when the node stops. */
   failQueued(error: Error): void {
     this.#timers.stop();
     this.outgoing.refuse(error);
     for (const { request } of this.#takeQueued()) request.fail(error);
   }
 
-  /** There is no core at present: who waits for a leader goes on waiting. */
+  /** Rejects the queued proposals while no core is running. Proposals that wait for a leader stay queued. */
   refuseQueued(error: NotLeader): void {
     this.#refuse(this.#takeQueued(), error);
   }
@@ -196,7 +218,7 @@ export class ProposalQueue<Result> {
     }
   }
 
-  /** They go first: they were proposed before the others. */
+  /** Puts proposals at the front of the queue, because they were made before the ones now queued. */
   #takeBack(proposals: readonly QueuedProposal[]): void {
     const later = this.#proposals;
     this.#proposals = [];
@@ -205,7 +227,10 @@ export class ProposalQueue<Result> {
     for (const proposal of later) this.#enqueue(proposal);
   }
 
-  /** Why nothing would be queued, whatever it is; null also while proposals are traced, refused ones included. */
+  /**
+   * Returns the error that would refuse any proposal with these options, or null. Always returns null while
+   * proposals are being traced, so that refused proposals are traced too.
+   */
   earlyRefusal(options: RequestOptions): Error | null {
     return channels.propose.hasSubscribers ? null : this.#refusal(options);
   }
@@ -213,12 +238,13 @@ export class ProposalQueue<Result> {
   #refusal(options: RequestOptions): Error | null {
     const refused = refusalOf(options, giveUpProposal);
     if (refused !== null) return refused;
-    // Who gave up waiting is still filed until its entry is applied or excluded.
+    // A proposal that timed out or was aborted stays registered until its entry, or a conflicting one, is
+    // applied.
     const pending = Math.max(this.#tally.unsettled, this.#pending.size);
     if (pending < this.#limits.pendingMax) return null;
     return new Overloaded(
       'pending-requests',
-      `${pending} requests are under way; wait for some to finish, then retry`,
+      `${pending} requests are pending; wait for some to finish, then retry`,
     );
   }
 
@@ -227,7 +253,7 @@ export class ProposalQueue<Result> {
     if (queued === 0 || queued + bytes <= this.#limits.queuedBytesMax) return null;
     return new Overloaded(
       'queued-bytes',
-      `${queued} bytes are queued already; wait for the end of this turn, then retry`,
+      `${queued} bytes of commands are already queued; wait for the next event-loop turn, then retry`,
     );
   }
 
@@ -236,7 +262,7 @@ export class ProposalQueue<Result> {
     this.#proposals.push(proposal);
   }
 
-  /** Those that somebody waits for. */
+  /** Empties the queue, and returns the proposals that have not settled yet. */
   #takeQueued(): QueuedProposal[] {
     this.#queuedBytes = 0;
     return this.#proposals.splice(0).filter(({ request }) => !request.settled);

@@ -4,7 +4,7 @@ import type { RaftState } from '../../raft/state.ts';
 import { NotLeader, Overloaded } from '../errors.ts';
 import { leaderOf } from '../observing/status.ts';
 
-/** The error of proposals that the core did not take. */
+/** Creates the error for proposals that the Raft core refused. */
 export function proposalRefusal(
   refused: Extract<ProposeResult, { readonly accepted: false }>,
   state: RaftState,
@@ -12,22 +12,30 @@ export function proposalRefusal(
   return refused.reason === 'overloaded' ? overloadedAt(null, refused.bound) : new NotLeader(leaderOf(state));
 }
 
-/** @param leader - who refused; null: this replica. */
+/**
+ * Creates the `Overloaded` error for a limit of the Raft core.
+ *
+ * @param leader - The leader that refused a forwarded command, or null if this replica refused it.
+ */
 export function overloadedAt(leader: NodeId | null, bound: ProposalBound): Overloaded {
   const why = overloads[bound];
-  return new Overloaded(bound, leader === null ? why : `${leader}, which leads, refused the command: ${why}`);
+  return new Overloaded(bound, leader === null ? why : `the leader, ${leader}, refused the command: ${why}`);
 }
 
-/** Whether what waits for a leader to be known, or for a transfer to end, would get an answer now. */
+/**
+ * Returns whether a leader is known and no leadership transfer is in progress, so that queued proposals can
+ * proceed.
+ */
 export function mayBeProposed(state: RaftState): boolean {
   return state.leadershipTransfer === null && leaderOf(state) !== null;
 }
 
 const overloads: Readonly<Record<ProposalBound, string>> = {
   'uncommitted-bytes':
-    'too many bytes are appended and not yet committed: a quorum does not keep up; wait, then retry',
-  'disk-backlog': "too many bytes wait for this replica's own disk, which does not keep up; wait, then retry",
+    'too many bytes are appended but not yet committed: a quorum of replicas is not keeping up; wait, then retry',
+  'disk-backlog':
+    "too many bytes are waiting to be written: this replica's disk is not keeping up; wait, then retry",
   'disk-nearly-full':
-    "this replica's disk is nearly full, or those of so many that the others are no quorum (status().disk tells, and the " +
-    'event disk-nearly-full); nothing is taken until there is room: make some, then retry',
+    'the disk is nearly full on this replica, or on so many replicas that the rest are not a quorum (see status().disk and the ' +
+    'disk-nearly-full event); no commands are accepted until there is space: free some, then retry',
 };

@@ -6,15 +6,18 @@ import type { Caller } from './caller.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
 import { type GiveUp, giveUpProposal, type RequestOwner } from './request.ts';
 
-/** What the proposals of one node share. */
+/** The counter and callbacks that all proposals of one node share. */
 export interface ProposalTally {
-  /** They wait for their outcome. */
+  /** The number of proposals whose outcome is still pending. */
   unsettled: number;
   readonly instruments: Instruments;
   readonly giveUp: GiveUp;
 }
 
-/** A caller's proposal: counted from now on, and by how it ends. */
+/**
+ * Tracks a caller's proposal: counts it as pending, records its outcome in the metrics, and passes the
+ * outcome to the caller.
+ */
 export class CountedProposal implements RequestOwner<unknown> {
   readonly #tally: ProposalTally;
   readonly #kind: QueuedProposal['kind'];
@@ -34,7 +37,8 @@ export class CountedProposal implements RequestOwner<unknown> {
   }
 
   onSucceeded(value: unknown): void {
-    // The session tells its caller, for only it knows of other attempts; to count a refusal these do not matter.
+    // This error is only for the metrics. The session builds the caller's error itself, because only the
+    // session knows about earlier attempts.
     const refusal = this.#kind === 'session' ? refusalError(value as SessionOutcome, false) : null;
     this.#end(refusal === null ? null : { error: refusal });
     this.#caller.resolve(value);
@@ -51,7 +55,10 @@ export class CountedProposal implements RequestOwner<unknown> {
   }
 }
 
-/** One of the replica's own, which nobody waits for: it takes a place, and is no request in the metrics. */
+/**
+ * Tracks an internal proposal that no caller waits for. It counts towards the limit on pending proposals, but
+ * not in the request metrics.
+ */
 export function ownProposal(tally: ProposalTally): RequestOwner<unknown> {
   tally.unsettled += 1;
   const end = (): void => {

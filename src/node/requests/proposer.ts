@@ -8,17 +8,17 @@ import type { ProposeOptions } from './request.ts';
 
 export interface ProposerParts<Command, Result> {
   readonly codec: CommandCodec<Command>;
-  /** Of one encoded command. */
+  /** The maximum size of one encoded command, in bytes. */
   readonly bytesMax: number;
   readonly queue: ProposalQueue<Result>;
   readonly instruments: Instruments;
-  /** @throws Closed once the node takes nothing any more. */
+  /** @throws Closed if the node is closing or has stopped. */
   refuseWhenStopped(): void;
-  /** Something was queued. */
+  /** Notifies the replica that a proposal was queued. */
   wake(): void;
 }
 
-/** Takes commands from callers, as the user's values, and queues them as bytes. */
+/** Encodes callers' commands and adds them to the proposal queue. */
 export class Proposer<Command, Result> {
   readonly #parts: ProposerParts<Command, Result>;
 
@@ -26,9 +26,9 @@ export class Proposer<Command, Result> {
     this.#parts = parts;
   }
 
-  /** Rejects as `RaftNode.propose` does. */
+  /** Implements `RaftNode.propose`, and rejects with the same errors. */
   propose(command: Command, options: ProposeOptions): Promise<Result> {
-    // Not `async`: that makes two promises more for each command, and whoever waits hears of its result later.
+    // This method is not `async`, which would allocate two more promises per command and delay the result.
     try {
       return this.#propose(command, options);
     } catch (error) {
@@ -36,7 +36,7 @@ export class Proposer<Command, Result> {
     }
   }
 
-  /** An entry of the sessions of clients. */
+  /** Queues an encoded session record, and reports its outcome to `caller`. */
   proposeSession(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
     try {
       this.#parts.refuseWhenStopped();
@@ -48,7 +48,7 @@ export class Proposer<Command, Result> {
     this.#parts.wake();
   }
 
-  /** This replica's own, which nobody waits for. */
+  /** Queues an internal entry that advances session time. No caller waits for it. */
   proposeStamp(payload: Uint8Array): void {
     this.#parts.queue.proposeStamp(payload);
     this.#parts.wake();
@@ -57,7 +57,8 @@ export class Proposer<Command, Result> {
   #propose(command: Command, options: ProposeOptions): Promise<Result> {
     const { queue, instruments } = this.#parts;
     this.#parts.refuseWhenStopped();
-    // Before it is encoded: whoever has too much to do must not do more for what it refuses.
+    // Check the limits before encoding, so that an overloaded node does no extra work for commands that it
+    // refuses.
     const refused = queue.earlyRefusal(options);
     if (refused !== null) {
       instruments.requestRefused('proposal', refused);
@@ -68,7 +69,11 @@ export class Proposer<Command, Result> {
     return result;
   }
 
-  /** @throws ProposalDropped, ValueRefused, or what the user's codec does. */
+  /**
+   * Encodes a command and checks its size.
+   *
+   * @throws ProposalDropped if it is too large, ValueRefused, or any error from a custom codec.
+   */
   encode(command: Command): Uint8Array {
     let payload: Uint8Array;
     try {
@@ -80,12 +85,16 @@ export class Proposer<Command, Result> {
     return this.fitting(payload);
   }
 
-  /** An encoded command as it is. @throws ProposalDropped when it is too large. */
+  /**
+   * Returns an encoded command unchanged.
+   *
+   * @throws ProposalDropped if it exceeds `commandBytesMax`.
+   */
   fitting(payload: Uint8Array): Uint8Array {
     const { bytesMax, instruments } = this.#parts;
     if (payload.length <= bytesMax) return payload;
     const error = new ProposalDropped(
-      `the command has ${payload.length} bytes, more than commandBytesMax (${bytesMax}); propose smaller ones`,
+      `the command has ${payload.length} bytes, more than commandBytesMax (${bytesMax}); propose smaller commands`,
     );
     instruments.requestRefused('proposal', error);
     throw error;

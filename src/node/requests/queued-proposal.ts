@@ -2,21 +2,24 @@ import { heldCommandBytes } from '../../raft/log/entry-size.ts';
 import type { ProposeMessage } from '../observing/channels.ts';
 import type { Request } from './request.ts';
 
-/** A caller's command, until the core of a leader has it. */
+/** A proposal that the leader's Raft core has not accepted yet. */
 export interface QueuedProposal {
   readonly kind: 'command' | 'session';
   readonly payload: Uint8Array;
-  /** Settled with what the applier makes of the entry. */
+  /** The caller's request. It settles with the outcome of applying the entry. */
   readonly request: Request<unknown>;
-  /** It would rather wait than hear that no leader is known. */
+  /** If true, the proposal waits while no leader is known, instead of failing with `NotLeader`. */
   readonly waits: boolean;
-  /** It goes to the leader, if that is another replica. */
+  /** If true, the proposal is forwarded when another replica is the leader. */
   readonly forwards: boolean;
-  /** null unless somebody listens. */
+  /** The message for the tracing channel, or null if the channel has no subscribers. */
   readonly message: ProposeMessage | null;
 }
 
-/** How many of them, from `start` on, make the next batch; at least one. */
+/**
+ * Returns how many proposals, from `start` onwards, fit into a batch of `bytesMax`. The first proposal always
+ * fits.
+ */
 export function batchLength(
   proposals: readonly Pick<QueuedProposal, 'payload'>[],
   bytesMax: number,

@@ -6,22 +6,28 @@ import type { Caller } from './caller.ts';
 import type { Timers } from './common-timer.ts';
 import { Request, type RequestLimits, type RequestOwner } from './request.ts';
 
-/** The reads of one turn of one kind: they share one question to the core. */
+/**
+ * The reads of one consistency level that were made in one event-loop turn. They share one read index request
+ * to the core.
+ */
 export interface Batch<Query, Answer> {
   readonly reads: readonly QueuedRead<Query, Answer>[];
   readonly lease: boolean;
-  /** How many of them are not settled. */
+  /** The number of reads in the batch that have not settled. */
   unsettled: number;
-  /** null while there is no core to ask. */
+  /** The id of the read index request, or null while no core is running. */
   readId: RequestId | null;
-  /** What has to be applied before they are answered; null until the core has granted them. */
+  /**
+   * The read index: the entry that must be applied before the reads are answered. Null until the core grants
+   * it.
+   */
   index: Index | null;
 }
 
-/** Where reads wait. */
+/** The queue that holds a read, as seen by the read. */
 export interface ReadKeeper<Query, Answer> {
   readonly timers: Timers;
-  /** For the error of one that gives up. */
+  /** Explains what the read is waiting for, for its timeout or abort error. */
   whatKeeps(read: QueuedRead<Query, Answer>): string;
   onSettled(read: QueuedRead<Query, Answer>, failure: { readonly error: unknown } | null): void;
 }
@@ -33,15 +39,15 @@ interface Asked<Query, Answer> {
   readonly caller: Caller<Answer>;
 }
 
-/** A caller's query, until it is answered. */
+/** A caller's query that has not been answered yet. */
 export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
   readonly query: Query;
-  /** The caller's async context: the query is asked for them alone. */
+  /** The caller's async context, in which the state machine's `query` runs. */
   readonly context = new AsyncResource('KontikiRead');
   readonly request: Request<Answer>;
   readonly maxStalenessMs: number | null;
   readonly beganAt: number;
-  /** null for a local one, and until the core is asked. */
+  /** The batch of this read. Null for a local read, and until the read index is requested. */
   batch: Batch<Query, Answer> | null = null;
   readonly #keeper: ReadKeeper<Query, Answer>;
   readonly #caller: Caller<Answer>;

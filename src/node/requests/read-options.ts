@@ -2,31 +2,42 @@ import { shown } from '../../raft/option-mistakes.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { RequestOptions } from './request.ts';
 
-/** What `read` takes where `query` takes nothing: `void` is what may be left out. */
+/**
+ * The query type of a state machine whose `query` takes no argument. It includes `void` so that the argument
+ * of `read` can be omitted.
+ */
 // biome-ignore lint/suspicious/noConfusingVoidType: see above.
 export type Anything = NonNullable<unknown> | null | undefined | void;
 
+/** The consistency level of a read; see `ReadOptions.consistency`. */
 export type ReadConsistency = 'linearizable' | 'lease' | 'local';
 
+/** The options of `read`. */
 export interface ReadOptions extends RequestOptions {
   /**
-   * `linearizable`: reflects everything acknowledged anywhere before the call; costs one round of heartbeats, which
-   * reads at the same time share. `lease`: the same promise, without that round, as long as no clock drifts
-   * by more than `raft.clockDriftMaxRatio`. `local`: what this replica holds, at once. Default: the node's
-   * `readConsistency`.
+   * The consistency level of the read. Default: the `readConsistency` option of the node or client.
+   *
+   * - `linearizable`: reflects every command acknowledged on any replica before the call. Costs one round of
+   *   heartbeats, which concurrent reads share.
+   * - `lease`: gives the same guarantee without that round, provided that no clock drifts by more than
+   *   `raft.clockDriftMaxRatio`.
+   * - `local`: reads this replica's state without contacting the leader, so the result may be stale.
    */
   readonly consistency?: ReadConsistency | undefined;
-  /** `local` only: refused unless the state is proven to lag by no more than this; milliseconds. Default: no bound. */
+  /**
+   * For `local` reads only. The read fails with `TooStale` unless the state is proven to be at most this many
+   * milliseconds stale. Default: no bound.
+   */
   readonly maxStalenessMs?: number | undefined;
 }
 
-/** A lease is a right only where it was said how far clocks may drift apart. */
+/** Validates a consistency level. Lease reads are allowed only if a bound on clock drift is configured. */
 export function readMistakes(consistency: unknown, { clockDriftMaxRatio }: RaftOptions): string[] {
   const mistakes = consistencyMistakes(consistency);
   if (mistakes.length > 0) return mistakes;
   return consistency === 'lease' && clockDriftMaxRatio === null
     ? [
-        'readConsistency: "lease" needs raft.clockDriftMaxRatio, by how much clocks may drift apart, such as 0.1',
+        'readConsistency: "lease" needs raft.clockDriftMaxRatio, the maximum clock drift between replicas, such as 0.1',
       ]
     : [];
 }
@@ -47,5 +58,7 @@ export function stalenessMistake(
   }
   return Number.isFinite(maxStalenessMs) && maxStalenessMs >= 0
     ? null
-    : new RangeError(`maxStalenessMs: expected milliseconds from 0, found ${String(maxStalenessMs)}`);
+    : new RangeError(
+        `maxStalenessMs: expected a non-negative number of milliseconds, found ${String(maxStalenessMs)}`,
+      );
 }

@@ -13,20 +13,23 @@ import { type Batch, QueuedRead, type ReadKeeper } from './queued-read.ts';
 import { type ReadConsistency, type ReadOptions, stalenessMistake } from './read-options.ts';
 import { type GiveUp, refusalOf } from './request.ts';
 
-/** What the queue needs of the core. */
+/** The operations of the Raft core that the read queue uses. */
 export interface ReadGranter {
-  /** null: there is no core at present. */
+  /** Requests a read index. Returns null while no core is running. */
   requestRead(lease: boolean): RequestId | null;
   cancelRead(readId: RequestId): void;
-  /** By how many milliseconds the state lags at most; null: not known. */
+  /** Returns the proven upper bound on this replica's staleness in milliseconds, or null if none is known. */
   staleness(): number | null;
-  /** Whether the group is idle and silent, or was a moment ago, so that nothing is proven; if so, the next reads are asked for soon. */
+  /**
+   * Returns whether the group is quiescent, or was a moment ago, so that no staleness bound can be proven
+   * yet. If so, also schedules another flush of the read queue.
+   */
   wakes(): boolean;
-  /** What keeps reads from being granted at present, for the error of one that gives up. */
+  /** Explains why reads are not being granted, for the error of a read that timed out or was aborted. */
   whyNotGranted(): string;
 }
 
-/** The state machine, as what is read from. */
+/** A read-only view of the state machine and its applied index. */
 export class AppliedState<Query, Answer> {
   readonly #stateMachine: { query(query: Query): Answer | Promise<Answer> };
   readonly #applier: { readonly appliedIndex: Index; readonly midCommand: boolean };
@@ -39,7 +42,10 @@ export class AppliedState<Query, Answer> {
     this.#applier = applier;
   }
 
-  /** The last entry it holds; null when there is no state to read: a command is half applied, or a snapshot restored. */
+  /**
+   * The index of the last applied entry. Null while the state cannot be read, because a command or a snapshot
+   * is only partly applied.
+   */
   get index(): Index | null {
     return this.#applier.midCommand ? null : this.#applier.appliedIndex;
   }
@@ -50,15 +56,16 @@ export class AppliedState<Query, Answer> {
 }
 
 /**
- * Reads on their way: queued within a turn of the event loop, then granted by the core (see read-index.ts there),
- * then answered once the state machine holds what they must see. Whatever ends in between, a leader or the
- * storage, they wait on, up to their own timeout; nothing was changed by asking.
+ * The pending reads of a node. A read is queued during an event-loop turn, granted a read index by the core
+ * (see read-index.ts), and answered once the state machine has applied that index. Reads have no side
+ * effects, so they keep waiting across leader changes and storage reopenings until they time out.
  *
- * An answer is taken between two commands only: a state machine that applies asynchronously shows half a command
- * otherwise, which nobody has been told of yet.
+ * Queries run only between two commands. Otherwise an asynchronous state machine could expose a half-applied
+ * command that has not been acknowledged.
  *
- * A replica without a leader, or whose state machine stands still, collects as many reads as `pendingMax` allows, each
- * a batch by itself perhaps. So whoever gives up leaves nothing behind, and nothing here looks through all the others.
+ * A replica without a leader, or with a stalled state machine, can accumulate up to `pendingMax` reads,
+ * possibly each in its own batch. So a read that times out or is aborted is removed completely, without
+ * scanning the other reads.
  */
 export class ReadQueue<Query, Answer> {
   readonly #clock: Clock;
@@ -68,21 +75,24 @@ export class ReadQueue<Query, Answer> {
   readonly #granter: ReadGranter;
   readonly #instruments: Instruments;
   readonly #keeper: ReadKeeper<Query, Answer>;
-  /** Of this turn: the core is asked at its end. */
+  /** The reads made in this event-loop turn. Their read index is requested at the end of the turn. */
   readonly #fresh: Record<'linearizable' | 'lease', QueuedRead<Query, Answer>[]> = {
     linearizable: [],
     lease: [],
   };
   readonly #local = new RenewedSet<QueuedRead<Query, Answer>>();
-  /** By the sequence of its id; all are of one boot. */
+  /**
+   * The batches that await a read index, keyed by the sequence number of their request id. All are from the
+   * current core.
+   */
   readonly #asked = new RenewedMap<number, Batch<Query, Answer>>();
   readonly #unasked = new RenewedSet<Batch<Query, Answer>>();
   readonly #granted = new RenewedSet<Batch<Query, Answer>>();
-  /** None of the granted ones waits for less. */
+  /** A lower bound on the read indexes of the granted batches. */
   #lowestGranted = Number.POSITIVE_INFINITY;
-  /** Whose query gave a promise that has not settled. */
+  /** The reads whose `query` returned a promise that is still pending. */
   readonly #answering = new RenewedSet<QueuedRead<Query, Answer>>();
-  /** May be answered, in this order. */
+  /** The reads that are ready to be answered, in order. */
   readonly #due: QueuedRead<Query, Answer>[] = [];
   #goesOnLater = false;
   #unsettled = 0;
@@ -111,7 +121,7 @@ export class ReadQueue<Query, Answer> {
     };
   }
 
-  /** Reads of this process that wait for their answer. */
+  /** The number of reads that have not settled yet. */
   get unsettled(): number {
     return this.#unsettled;
   }
@@ -148,7 +158,10 @@ export class ReadQueue<Query, Answer> {
     return caller.promise;
   }
 
-  /** At the end of a turn: asks the core for what was queued, and answers what can be answered. */
+  /**
+   * Requests a read index for the newly queued reads, and answers the reads that are ready. Called at the end
+   * of an event-loop turn.
+   */
   flush(): void {
     for (const kind of ['linearizable', 'lease'] as const) {
       if (this.#fresh[kind].length === 0) continue;
@@ -161,7 +174,10 @@ export class ReadQueue<Query, Answer> {
     this.look();
   }
 
-  /** The core granted this read, and no other: one that goes by a lease proves nothing for those before it. */
+  /**
+   * Records the read index that the core granted to one batch. Earlier batches are not granted with it,
+   * because a grant based on a lease proves nothing about them.
+   */
   granted(readId: RequestId, index: Index): void {
     const batch = this.#takeAsked(readId);
     if (batch === null) return;
@@ -171,13 +187,20 @@ export class ReadQueue<Query, Answer> {
     this.look();
   }
 
-  /** It could wait for long, and another replica would answer. */
+  /**
+   * Fails a batch that could wait for a long time on this replica, so that its callers can try another
+   * replica.
+   */
   refuse(readId: RequestId, why: string): void {
     const reads = this.#takeAsked(readId)?.reads ?? [];
-    for (const { request } of reads) request.fail(new ReadFailed(`the read is not answered here: ${why}`));
+    for (const { request } of reads)
+      request.fail(new ReadFailed(`this replica cannot serve the read: ${why}`));
   }
 
-  /** The state machine may be further, and between two commands. */
+  /**
+   * Answers the reads that are ready. Called whenever the state machine may have advanced or finished a
+   * command.
+   */
   look(): void {
     const appliedIndex = this.#state.index;
     if (appliedIndex === null) return;
@@ -196,7 +219,10 @@ export class ReadQueue<Query, Answer> {
     if (this.#due.length > 0 && !this.#goesOnLater) this.#answerDue();
   }
 
-  /** Queries may take long together, and a leader whose heartbeats wait for all of them is replaced. */
+  /**
+   * Answers ready reads for one time slice, then yields to the event loop. Many queries together can take
+   * long, and a leader that delays its heartbeats for them is replaced.
+   */
   #answerDue(): void {
     const beganAt = this.#clock.now();
     let answered = 0;
@@ -211,12 +237,15 @@ export class ReadQueue<Query, Answer> {
     this.#goesOnLater = true;
     this.#clock.endOfTurn(() => {
       this.#goesOnLater = false;
-      // In the middle of a command the end of that looks again.
+      // If a command is being applied, `answerReady` is called again when it finishes.
       if (this.#state.index !== null) this.#answerDue();
     });
   }
 
-  /** The core is another one: what the old one was asked for is asked anew. What it granted stands. */
+  /**
+   * Repeats the outstanding read index requests on the new core, after the storage was opened. Read indexes
+   * that the old core granted remain valid.
+   */
   onBootBegun(): void {
     const batches = [...this.#asked.values(), ...this.#unasked];
     this.#asked.clear();
@@ -224,7 +253,7 @@ export class ReadQueue<Query, Answer> {
     for (const batch of batches) this.#ask(batch);
   }
 
-  /** The node stopped. */
+  /** Rejects all pending reads. Called when the node stops. */
   failAll(error: Error): void {
     this.#timers.stop();
     const batches = [...this.#asked.values(), ...this.#unasked, ...this.#granted];
@@ -237,23 +266,24 @@ export class ReadQueue<Query, Answer> {
     for (const { request } of [...batches.flatMap(({ reads }) => reads), ...queued]) request.fail(error);
   }
 
-  /** For the error of one that gives up. */
+  /** Explains what a read is waiting for, for its timeout or abort error. */
   #whatKeeps(read: QueuedRead<Query, Answer>): string {
-    if (this.#answering.has(read)) return 'query() was called, and the promise that it gave has not settled';
+    if (this.#answering.has(read))
+      return 'query() was called, and the promise that it returned has not settled';
     const { batch } = read;
     const { index: appliedIndex } = this.#state;
     if (batch !== null && batch.index === null) return this.#granter.whyNotGranted();
-    if (appliedIndex === null) return 'a command that has not ended, or a snapshot, is being applied here';
+    if (appliedIndex === null) return 'this replica is still applying a command or restoring a snapshot';
     return batch === null
       ? this.#granter.whyNotGranted()
-      : `entries up to ${batch.index} have to be applied here first, and only ${appliedIndex} are`;
+      : `this replica must first apply entries up to ${batch.index}, and has applied only up to ${appliedIndex}`;
   }
 
   #overload(): Overloaded | null {
     if (this.#unsettled < this.#limits.pendingMax) return null;
     return new Overloaded(
       'pending-requests',
-      `${this.#unsettled} reads are under way; wait for some to finish, then retry`,
+      `${this.#unsettled} reads are pending; wait for some to finish, then retry`,
     );
   }
 
@@ -270,7 +300,10 @@ export class ReadQueue<Query, Answer> {
     else this.#asked.set(batch.readId.sequence, batch);
   }
 
-  /** It is settled. A question for whose answer nobody waits any more is withdrawn. */
+  /**
+   * Removes a settled read. If it was the last one in its batch, cancels the batch's outstanding read index
+   * request.
+   */
   #forget(read: QueuedRead<Query, Answer>): void {
     this.#local.delete(read);
     if (this.#answering.size > 0) this.#answering.delete(read);
@@ -289,13 +322,16 @@ export class ReadQueue<Query, Answer> {
     if (request.settled) return;
     const provenMs = maxStalenessMs === null ? null : this.#granter.staleness();
     if (maxStalenessMs !== null && (provenMs === null || provenMs > maxStalenessMs)) {
-      // Whoever is granted a read by the leader is not stale at all.
+      // A quiescent group cannot prove a staleness bound, so fall back to a lease read, which is never stale.
       if (this.#granter.wakes()) this.#fresh.lease.push(read);
       else request.fail(new TooStale(maxStalenessMs, provenMs));
     } else this.#answer(read);
   }
 
-  /** A query that fails is its caller's business: it changed nothing, and the replica goes on. */
+  /**
+   * Runs the query of a read. An error rejects only that read: a query changes no state, so the replica keeps
+   * running.
+   */
   #answer(read: QueuedRead<Query, Answer>): void {
     const { query, context, request } = read;
     if (request.settled) return;
@@ -316,8 +352,8 @@ export class ReadQueue<Query, Answer> {
   }
 }
 
-/** Reads are answered for so long at a time. */
+/** How long reads are answered before yielding to the event loop. */
 const TURN_MS = 10;
 
 const neverBegan: GiveUp = (_inLog, why, cause) =>
-  new ReadFailed(`the read was not begun: ${why}`, { cause });
+  new ReadFailed(`the read was not started: ${why}`, { cause });

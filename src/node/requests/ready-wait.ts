@@ -3,17 +3,22 @@ import { Closed, ReadFailed } from '../errors.ts';
 import { AwaitedRequest } from './awaited-request.ts';
 import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 
-/** Of a node that is not ready yet. Its reasons are many, and no event tells of them all. */
+/** How often readiness is polled. A node can be unready for many reasons, and no event covers them all. */
 const LOOK_EVERY_MS = 50;
 
 export interface ReadySource {
-  /** null: it is. */
+  /** Returns why the node is not ready, or null if it is ready. */
   whyNotReady(): string | null;
-  /** undefined while it runs; then why it stopped. */
+  /** Returns undefined while the node runs. After it stops, returns the cause, or null for a normal close. */
   stopped(): Error | null | undefined;
 }
 
-/** @throws ReadFailed with what it still waits for, Closed */
+/**
+ * Resolves once the node is ready.
+ *
+ * @throws ReadFailed on timeout or abort, with the reason that the node is not ready.
+ * @throws Closed if the node stops.
+ */
 export function waitUntilReady(
   source: ReadySource,
   clock: Clock,
@@ -21,7 +26,10 @@ export function waitUntilReady(
 ): Promise<void> {
   const giveUp: GiveUp = (_inLog, why, cause) => {
     const reason = source.whyNotReady();
-    const told = reason === null ? `nobody waited: ${why}` : `this replica is not ready: ${why}; ${reason}`;
+    const told =
+      reason === null
+        ? `the wait for readiness was cancelled: ${why}`
+        : `this replica is not ready: ${why}; ${reason}`;
     return new ReadFailed(told, { cause });
   };
   const refused = refusalOf(options, giveUp);

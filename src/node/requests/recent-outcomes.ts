@@ -4,16 +4,22 @@ import { RenewedMap } from '../renewed-map.ts';
 export interface AppliedOutcome {
   readonly term: Term;
   readonly result: unknown;
-  /** By the state machine, of the command; then there is no result. */
+  /** The error with which the state machine refused the command, or null. If set, there is no result. */
   readonly refusal: Error | null;
 }
 
-/** Above it the oldest are forgotten: their results are the user's, and may be large. */
+/**
+ * The maximum number of cached outcomes. The oldest are evicted, because results are user values and may be
+ * large.
+ */
 const KEPT_MAX = 10_000;
 
-/** What became of the entries that were applied last, for whoever learns only afterwards which of them is theirs. */
+/**
+ * A cache of the outcomes of recently applied entries. A forwarded proposal needs it if the leader reports
+ * its index only after the entry was applied locally.
+ */
 export class RecentOutcomes {
-  /** Of consecutive entries, by their index. */
+  /** The outcomes of consecutive entries, keyed by log index. */
   readonly #kept = new RenewedMap<Index, AppliedOutcome>();
 
   keep(index: Index, outcome: AppliedOutcome): void {

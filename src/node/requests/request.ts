@@ -4,28 +4,38 @@ import type { Place } from '../row.ts';
 import { type SignalWatcher, SignalWatchers, signalMistake } from './abort-signal.ts';
 import type { Timed, Timers } from './common-timer.ts';
 
+/** The timeout and abort signal of one call. */
 export interface RequestOptions {
-  /** Gives up waiting; milliseconds. Default: the node's `requestTimeoutMs`. */
+  /**
+   * How long to wait, in milliseconds; a positive, finite number. Default: the `requestTimeoutMs` option of
+   * the node or client, or 60,000 for membership changes.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Gives up waiting when aborted. */
+  /** Stops waiting when the signal is aborted. An operation that has already started is not undone. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The options of `propose`. */
 export interface ProposeOptions extends RequestOptions {
   /**
-   * true: if another replica leads, the command is handed to it, and the call resolves with what this replica's own state
-   * machine returned for it. false: then it is refused with NotLeader. Default: the node's `forwardProposals`.
+   * Decides what happens if another replica is the leader. If true, the command is forwarded to the leader,
+   * and the call resolves with the result from this replica's own state machine. If false, the call fails
+   * with `NotLeader`. Default: the node's `forwardProposals`.
    */
   readonly forward?: boolean | undefined;
   /**
-   * While no leader is known: `fail` at once with NotLeader, or `wait`, up to the timeout, for one to be known. It is
-   * then proposed if this replica leads, and if another does, handed on or refused with its address, as `forward` says.
-   * Default: `fail`; `wait` where commands are handed on.
+   * Decides what happens while no leader is known: `fail` immediately with `NotLeader`, or `wait` for a
+   * leader until the timeout. After waiting, the command is proposed if this replica is the leader; otherwise
+   * it is forwarded or refused, according to `forward`. Default: `wait` if forwarding is enabled, otherwise
+   * `fail`.
    */
   readonly whenNoLeader?: 'fail' | 'wait' | undefined;
 }
 
-/** Field by field: for `{ ...options, timeoutMs }` V8 makes a new kind of object each time, which slows whoever reads it. */
+/**
+ * Copies the options with the given timeout. The fields are listed explicitly, because `{ ...options,
+ * timeoutMs }` makes V8 create a new hidden class each time, which slows down the code that reads the object.
+ */
 export function withTimeout(
   { signal, forward, whenNoLeader }: ProposeOptions,
   timeoutMs: number,
@@ -35,24 +45,27 @@ export function withTimeout(
 
 export type RequestLimits = RequestOptions & { readonly timeoutMs: number };
 
-/** Whoever made a request. It hears of its end once, and at once. */
+/** The creator of a request. It is notified exactly once, synchronously, when the request settles. */
 export interface RequestOwner<T> {
-  /** Makes the error for a request whose time is up, or that was aborted. */
+  /** Creates the error for a request that timed out or was aborted. */
   giveUp(inLog: boolean, why: string, cause: unknown): KontikiError;
   onSucceeded(value: T): void;
   onFailed(error: unknown): void;
 }
 
 /**
- * One call: settles once, whichever of result, timeout, abort and failure comes first.
+ * One pending call. It settles once, on the first of a result, a failure, a timeout or an abort.
  *
- * It tells objects, and makes no functions or promises. What a request is made of has left the processor's cache by the time its
- * answer comes, so it costs by its bytes.
+ * It notifies an owner object instead of allocating closures or promises. A request's objects have left the
+ * CPU cache by the time its result arrives, so its cost grows with its size in memory.
  */
 export class Request<T> implements Timed, SignalWatcher {
-  /** False for as long as it is certain that no log has it. */
+  /** True once the request may have reached a log. While false, the request has certainly had no effect. */
   inLog = false;
-  /** null once settled: who gave up may stay filed for long, and must not keep what the call was made of. */
+  /**
+   * Set to null once settled. A request that timed out or was aborted can stay registered for a long time,
+   * and must not keep the call's data alive.
+   */
   #owner: RequestOwner<T> | null;
   readonly #timers: Timers;
   readonly #timeoutMs: number;
@@ -89,7 +102,7 @@ export class Request<T> implements Timed, SignalWatcher {
     this.fail(this.#owner?.giveUp(this.inLog, 'aborted by the caller', reason));
   }
 
-  /** @returns who is to be told; null: it was settled before. */
+  /** @returns the owner to notify, or null if the request had already settled. */
   #settle(): RequestOwner<T> | null {
     const owner = this.#owner;
     if (owner === null) return null;
@@ -100,7 +113,10 @@ export class Request<T> implements Timed, SignalWatcher {
   }
 }
 
-/** Why a request is not even begun: its options make no sense, or nobody waits any more. */
+/**
+ * Returns the error that prevents a request from starting, because its options are invalid or its signal is
+ * already aborted. Returns null otherwise.
+ */
 export function refusalOf({ timeoutMs, signal }: RequestOptions, giveUp: GiveUp): Error | null {
   if (timeoutMs !== undefined && !(Number.isFinite(timeoutMs) && timeoutMs > 0)) {
     return new RangeError(
@@ -112,7 +128,10 @@ export function refusalOf({ timeoutMs, signal }: RequestOptions, giveUp: GiveUp)
   return signal?.aborted === true ? giveUp(false, 'aborted by the caller', signal.reason) : null;
 }
 
-/** Makes the error of a request that is given up, by whether its entry is in the log. */
+/**
+ * Creates the error for a request that timed out or was aborted. `inLog` is true if the request may have
+ * reached a log.
+ */
 export type GiveUp = (inLog: boolean, why: string, cause: unknown) => KontikiError;
 
 export const giveUpProposal: GiveUp = (inLog, why, cause) =>

@@ -10,29 +10,38 @@ import type {
 import type { Newcomer } from '../../raft/membership/state.ts';
 import type { RaftState } from '../../raft/state.ts';
 
-/** What is to become of the membership, as an operator says it. All of it happens, or nothing. */
+/**
+ * A membership change, as passed to `changeMembership`. It takes effect atomically: completely or not at all.
+ */
 export interface RequestedChange {
-  /** New members. They catch up as learners first; `learner` leaves them at that. Default role: `voter`. */
+  /**
+   * The members to add. They first catch up as learners, and remain learners if `role` is `learner`. Default
+   * role: `voter`.
+   */
   readonly add?:
     | readonly (RequestedMember & { readonly role?: 'voter' | 'learner' | undefined })[]
     | undefined;
-  /** Learners that become voters. */
+  /** The learners to promote to voters. */
   readonly promote?: readonly NamedMember[] | undefined;
-  /** Voters that become learners. */
+  /** The voters to demote to learners. */
   readonly demote?: readonly NamedMember[] | undefined;
+  /** The members to remove from the cluster. */
   readonly remove?: readonly NamedMember[] | undefined;
-  /** `by` takes over the role of `id`. Without `by`: the same server, come back with an emptied disk. */
+  /**
+   * The members to replace. `by` takes over the role of member `id`. Omit `by` if the same server has come
+   * back with an empty disk.
+   */
   readonly replace?:
     | readonly { readonly id: NodeId; readonly by?: RequestedMember | undefined }[]
     | undefined;
-  /** Another address or other metadata for a member that stays. */
+  /** New addresses or metadata for existing members. */
   readonly update?: MembershipChange['update'] | undefined;
 }
 
-/** Its id, alone or as `{ id }`, as other parts of a change have it. */
+/** A member's id, either as a string or as `{ id }` like the other parts of a change. */
 export type NamedMember = NodeId | { readonly id: NodeId };
 
-/** Whatever is not said is taken from that server's own request to join. */
+/** A server to add to the cluster. Omitted fields are taken from the server's own join request. */
 export interface RequestedMember {
   readonly id: NodeId;
   readonly address?: string | undefined;
@@ -42,11 +51,11 @@ export interface RequestedMember {
 
 export type ResolvedChange =
   | { readonly change: MembershipChange }
-  /** These have not asked to join. */
+  /** The servers whose join request has not arrived yet. */
   | { readonly missing: readonly NodeId[] }
   | { readonly refused: MembershipRefusal; readonly why: string };
 
-/** Puts a name to every pair, from who asked to be let in lately. */
+/** Fills in the incarnation and address of each new member from the recent join requests. */
 export function resolveChange(requested: RequestedChange, state: RaftState): ResolvedChange {
   const configuration = currentConfiguration(state);
   const missing: NodeId[] = [];
@@ -59,10 +68,10 @@ export function resolveChange(requested: RequestedChange, state: RaftState): Res
   const added: AddedMember[] = [];
   for (const { role, ...member } of add ?? []) {
     const listed = membersNamed(configuration, member.id);
-    // A learner that an interrupted change left behind is still on its way to become a voter.
+    // A learner left behind by an interrupted change can still be added as a voter.
     const isDone = role === 'learner' || listed.some((one) => isVoter(configuration, one));
     if (member.incarnation === undefined && listed.length > 0 && isDone) {
-      return { refused: 'already-member', why: `${member.id} is a member already` };
+      return { refused: 'already-member', why: `${member.id} is already a member` };
     }
     const found = resolve(member);
     if (found !== null) added.push(role === undefined ? found : { ...found, role });
@@ -70,7 +79,7 @@ export function resolveChange(requested: RequestedChange, state: RaftState): Res
   const replaced: { id: NodeId; by: Member }[] = [];
   for (const { id, by } of replace ?? []) {
     if (membersNamed(configuration, id).length === 0) {
-      return { refused: 'unknown-member', why: `${id} is no member` };
+      return { refused: 'unknown-member', why: `${id} is not a member` };
     }
     const found = resolve(by ?? { id });
     if (found !== null) replaced.push({ id, by: found });
@@ -93,7 +102,8 @@ const idOf = (named: NamedMember): NodeId => (typeof named === 'string' ? named 
 function memberOf(requested: RequestedMember, state: RaftState): Member | null {
   const { id } = requested;
   const learner = currentConfiguration(state).learners.find((one) => one.id === id);
-  // It asks no more: it hears the leader.
+  // A learner is in contact with the leader and no longer sends join requests, so take its details from the
+  // configuration.
   if (learner !== undefined && (requested.incarnation ?? learner.incarnation) === learner.incarnation) {
     const { address = learner.address, metadata = learner.metadata } = requested;
     return { id, incarnation: learner.incarnation, address, ...(metadata === undefined ? {} : { metadata }) };
@@ -106,7 +116,10 @@ function memberOf(requested: RequestedMember, state: RaftState): Member | null {
   return { id, incarnation, address, ...(Object.keys(metadata).length === 0 ? {} : { metadata }) };
 }
 
-/** A member is no newcomer, nor is one who can never become a member. */
+/**
+ * Returns whether a join request comes from the requested server. Existing members never match. Servers that
+ * can never be admitted match only if their incarnation was named explicitly.
+ */
 function isMeant(newcomer: Newcomer, requested: RequestedMember, state: RaftState): boolean {
   const { member, answer } = newcomer;
   if (member.id !== requested.id || isMember(currentConfiguration(state), member)) return false;

@@ -8,38 +8,49 @@ import type { EnteringAnswer, OtherGroup } from '../cluster/entering.ts';
 import type { BootstrapWaiting } from '../cluster/founding.ts';
 import { quorumOf } from '../observing/quorum-status.ts';
 
-/** What is known of the way into a cluster. */
+/** The progress of this replica in bootstrapping or joining a cluster. */
 export interface EnteringStatus {
   readonly waiting: BootstrapWaiting | null;
-  /** What a leader said when this replica asked to be let in; null: nothing yet. */
+  /** The latest answer to this replica's join request, or null if none has arrived. */
   readonly answer: EnteringAnswer | null;
-  /** Who speaks to it of a group that it does not serve; null: nobody. */
+  /** A peer that sent messages for a group that this replica does not serve, or null if there is none. */
   readonly otherGroup: OtherGroup | null;
-  /** The first of this replica's own list; null: it was given none. */
+  /**
+   * The first member in this replica's `bootstrap` list, which creates the cluster. Null without that option.
+   */
   readonly founder: BootstrapMember | null;
-  /** For how long it has known the id of a cluster, and held nothing of it; 0 where that is not so. */
+  /**
+   * How long this replica has known a cluster id without receiving any of that cluster's log. Otherwise 0.
+   */
   readonly invitedForMs: number;
 }
 
-/** A cluster that is being founded lets its members in long before, on the slowest of machines as well. */
+/** A cluster that is bootstrapping admits its members well within this time, even on very slow machines. */
 const FOUNDED_WITHIN_MS = 30_000;
 
-/** What keeps a leader from being known, as far as this replica sees; `state` is null while the storage is reopened. */
+/**
+ * Explains why this replica knows no leader, for error messages. `state` is null while the storage is being
+ * reopened.
+ */
 export function whyNoLeader(state: RaftState | null, entering: EnteringStatus): string {
   if (state === null) return 'the storage is being reopened';
   const listed = members(currentConfiguration(state));
   if (listed.length === 0) return whyNotLetIn(state, entering);
   const { missing, reachable } = quorumOf(state);
-  // As long as one may still be started, that is what to do.
+  // Suggest recovery only if every missing member is running as another incarnation. While one of them could
+  // still be started, starting it is the right fix.
   if (!reachable && missing.every(({ id }) => runsAsAnother(state, id))) return aloneInCluster(state);
   const silent = missing.map(({ id }) => {
     const addresses = listed.filter((member) => member.id === id).map(({ address }) => address);
     return `${id} at ${addresses.join(' or ')}`;
   });
-  return silent.length === 0 ? 'none is elected yet' : `nothing is heard from ${silent.join(', ')}`;
+  return silent.length === 0 ? 'none is elected yet' : `no response from ${silent.join(', ')}`;
 }
 
-/** A server of that id asks to be let in, and is not the one that the membership lists. */
+/**
+ * Returns whether a server with this id is asking to join with an incarnation that the configuration does not
+ * list.
+ */
 function runsAsAnother(state: RaftState, id: NodeId): boolean {
   const configuration = currentConfiguration(state);
   return state.newcomers.some(
@@ -47,45 +58,52 @@ function runsAsAnother(state: RaftState, id: NodeId): boolean {
   );
 }
 
-/** Its storage may be all that is left of a cluster, or was forgotten in its folder: only an operator can tell. */
+/**
+ * Describes a replica whose missing peers all run without its cluster's data. Its storage may be the last
+ * copy of the cluster, or a leftover from an old one; only an operator can know which.
+ */
 function aloneInCluster(state: RaftState): string {
   const { clusterId, self } = state;
   const others = quorumOf(state).missing.map(({ id }) => id);
   return (
-    `the storage of ${self.id} belongs to cluster ${clusterId}, and nothing of that is on ${others.join(', ')}. ` +
-    `If it was left from another cluster, empty it, and restart ${self.id}. ` +
-    'If the others lost their disks, keep it: `kontiki recover` makes a new cluster of it'
+    `the storage of ${self.id} belongs to cluster ${clusterId}, but that cluster's data is missing on ${others.join(', ')}. ` +
+    `If the storage is left over from another cluster, empty it and restart ${self.id}. ` +
+    'If the other replicas lost their disks, keep it: `kontiki recover` creates a new cluster from it'
   );
 }
 
 function whyNotLetIn({ clusterId, self, group }: RaftState, entering: EnteringStatus): string {
   const { waiting, answer, otherGroup, founder, invitedForMs } = entering;
   if (otherGroup !== null) {
-    const differs = `${otherGroup.by} serves group ${otherGroup.name}, and this replica ${group}: give all members the same \`group\``;
-    // The group may be right, and the addresses those of somebody else's cluster.
-    return waiting === null ? differs : `${differs}. If it is meant to differ: ${describeWaiting(waiting)}`;
+    const differs = `${otherGroup.by} serves group ${otherGroup.name}, but this replica serves ${group}: give all members the same \`group\``;
+    // The group name may be correct, and the addresses may point to a different cluster instead.
+    return waiting === null
+      ? differs
+      : `${differs}. If the groups are meant to differ: ${describeWaiting(waiting)}`;
   }
   const said = answer === null ? undefined : answers[answer.answer];
   if (answer !== null && said !== undefined) return `${answer.from} answered that it ${said}`;
   if (waiting !== null) return describeWaiting(waiting);
   if (clusterId !== null) {
-    const advice =
-      '. If there is no such cluster any more, empty the storage of this replica, and restart it';
+    const advice = '. If that cluster no longer exists, empty the storage of this replica and restart it';
     return (
-      `cluster ${clusterId} invited this replica, and has not let it in yet` +
+      `cluster ${clusterId} invited this replica, but has not admitted it yet` +
       (invitedForMs > FOUNDED_WITHIN_MS ? advice : '')
     );
   }
   const isToBeFounded = founder !== null && founder.id !== self.id;
-  return `nobody has let this replica in yet${isToBeFounded ? `; a new cluster is founded by ${founder.id} at ${founder.address}` : ''}`;
+  return `no cluster has admitted this replica yet${isToBeFounded ? `; a new cluster would be bootstrapped by ${founder.id} at ${founder.address}` : ''}`;
 }
 
-/** The others are not the end of it: they are told by events, and stop this replica. */
+/**
+ * Explanations for the answers to a join request that leave the replica waiting. The answers that stop the
+ * replica are reported through events instead.
+ */
 const answers: Partial<Record<JoinOutcome, string>> = {
   listed: 'is about to send its log',
-  replacing: 'is letting this replica in, in the place of the one that lost its disk',
-  'waiting-for-operator': 'lets this replica in once an operator says so, by changeMembership',
-  'waiting-for-change': 'lets this replica in after the change of the membership that is under way',
-  'member-is-alive': 'refuses this replica, because it hears another one of the same id',
+  replacing: 'is admitting this replica as the replacement for the member that lost its disk',
+  'waiting-for-operator': 'will admit this replica once an operator calls changeMembership',
+  'waiting-for-change': 'will admit this replica after the current membership change',
+  'member-is-alive': 'refuses this replica, because another replica with the same id is still running',
   'other-cluster': 'refuses this replica, because it belongs to another cluster',
 };

@@ -1,4 +1,5 @@
-// One replica in a process of its own: ID LISTEN DIRECTORY MEMBERS. Its certificate is read anew for each connection.
+// Runs one replica in its own process. Arguments: ID LISTEN DIRECTORY MEMBERS. The certificate is reread for
+// each connection.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RaftNode } from 'kontiki';
@@ -8,13 +9,13 @@ import { tcpTransport } from 'kontiki/transport';
 const [id, listen, directory, members] = process.argv.slice(2);
 const read = (name) => readFileSync(join(directory, 'certificates', name));
 
-/** Of each writer, which of its numbers were applied: all up to one, and how often one came that is not the next. */
+/** For each writer: the last number applied in sequence, and how many numbers arrived out of sequence. */
 const writers = new Map();
 const stateMachine = {
   apply({ writer, number }) {
-    const { applied, astray } = writers.get(writer) ?? { applied: 0, astray: 0 };
+    const { applied, outOfOrder } = writers.get(writer) ?? { applied: 0, outOfOrder: 0 };
     const isNext = number === applied + 1;
-    writers.set(writer, isNext ? { applied: number, astray } : { applied, astray: astray + 1 });
+    writers.set(writer, isNext ? { applied: number, outOfOrder } : { applied, outOfOrder: outOfOrder + 1 });
     return number;
   },
   query: () => Object.fromEntries(writers),

@@ -1,5 +1,6 @@
-// A client process: DIRECTORY MEMBERS WRITERS. Writes until it is told to stop, and says then what became of it. Asked for the gap, it
-// says for how long nothing was acknowledged since it was asked last.
+// Runs a client process. Arguments: DIRECTORY MEMBERS WRITERS. It writes until it receives `stop`, then
+// reports the results. On `gap`, it reports the longest time between two acknowledgements since the previous
+// `gap`.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,7 +31,7 @@ async function write(writer) {
     if (lastAt === null) process.send('writing');
     else longestGapMs = Math.max(longestGapMs, now - lastAt);
     lastAt = now;
-    // As a program that has something else to do too.
+    // Pause between writes, like an application that also does other work.
     await sleep(5);
   }
 }

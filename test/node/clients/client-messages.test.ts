@@ -74,7 +74,7 @@ const answers: fc.Arbitrary<ClientAnswer> = fc.oneof(
   }),
 );
 
-it('a request arrives as it was sent', () => {
+it('a client request survives encoding and decoding', () => {
   fc.assert(
     fc.property(count, count, requests, (id, timeoutMs, request) => {
       const head = { id, timeoutMs };
@@ -86,7 +86,7 @@ it('a request arrives as it was sent', () => {
   );
 });
 
-it('an answer arrives as it was sent', () => {
+it('an answer to a client survives encoding and decoding', () => {
   fc.assert(
     fc.property(answers, (answer) => {
       expect(decodeClientAnswer(new Uint8Array(encodeClientAnswer(answer)))).toEqual(answer);
@@ -94,7 +94,7 @@ it('an answer arrives as it was sent', () => {
   );
 });
 
-it('bytes that are no message are told as such, and nothing else happens', () => {
+it('decoding corrupt or random bytes throws no error other than MalformedFrame', () => {
   const genuine = fc.oneof(
     fc.tuple(count, requests).map(([id, request]) => encodeClientRequest({ id, timeoutMs: 1 }, request)),
     answers.map(encodeClientAnswer),
@@ -126,7 +126,7 @@ it.each([
   [new NotLeader(null), {}],
   [new Overloaded('disk-backlog', 'too much'), { reason: 'disk-backlog' }],
   [new TooStale(5, 20), { provenMs: 20 }],
-])('an error of a replica is the same one at the client: %s', (error, told) => {
+])("a replica's error is recreated on the client: %s", (error, told) => {
   const arrived = errorOf(failureOf(error));
   expect(arrived).toBeInstanceOf(KontikiError);
   expect(arrived).toMatchObject({ name: error.name, code: error.code, message: error.message, ...told });

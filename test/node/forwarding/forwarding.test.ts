@@ -10,12 +10,12 @@ const local = { consistency: 'local' } as const;
 interface Story {
   readonly cluster: VirtualCluster;
   readonly leader: Node;
-  /** Who is asked. */
+  /** The follower on which the test proposes. */
   readonly follower: Node;
   readonly others: readonly Node[];
 }
 
-/** A test on a cluster whose replicas hand commands on. */
+/** Returns a test that runs on a cluster with proposal forwarding enabled. */
 function story(tell: (story: Story) => Promise<void>, ids = three, options = {}): () => Promise<void> {
   return () => {
     const cluster = new VirtualCluster();
@@ -30,9 +30,9 @@ function story(tell: (story: Story) => Promise<void>, ids = three, options = {})
 const codeOf = (outcome: Promise<unknown>): Promise<unknown> =>
   outcome.catch((error: { code?: string }) => error.code ?? error);
 
-describe('a command proposed where another replica leads', () => {
+describe('a command proposed on a follower', () => {
   it(
-    'is handed to the leader, and answered by the own state machine',
+    "is forwarded to the leader, and resolves with the result of the follower's own state machine",
     story(async ({ leader, follower }) => {
       expect(await follower.propose(5)).toBe(5);
       expect(await follower.read('total', local)).toBe(5);
@@ -41,17 +41,17 @@ describe('a command proposed where another replica leads', () => {
   );
 
   it(
-    'is answered once it is committed, and not with the next heartbeat',
+    'resolves as soon as it is committed, without waiting for the next heartbeat',
     story(async ({ cluster, follower }) => {
       const before = cluster.ofKind('Heartbeat').length;
       for (let at = 0; at < 20; at += 1) await follower.propose(1);
-      // One round in 100 ms, to two followers.
+      // Heartbeats are sent every 100 ms, to two followers.
       expect(cluster.ofKind('Heartbeat').length - before).toBeLessThan(6);
     }),
   );
 
   it(
-    'is handed on, or refused with the leader, as the call says and else the node',
+    "is refused with the leader's address if the call sets forward: false, and forward must be a boolean",
     story(async ({ leader, follower }) => {
       const refused = { code: 'KONTIKI_NOT_LEADER', leader: { id: leader.id, address: leader.id } };
       await expect(follower.propose(5, { forward: false })).rejects.toMatchObject(refused);
@@ -62,7 +62,7 @@ describe('a command proposed where another replica leads', () => {
   );
 
   it(
-    'is refused unless it was asked to be handed on',
+    'is refused unless forwarding is enabled',
     story(
       async ({ follower }) => {
         expect(await codeOf(follower.propose(5))).toBe('KONTIKI_NOT_LEADER');
@@ -74,7 +74,7 @@ describe('a command proposed where another replica leads', () => {
   );
 
   it(
-    'travels with all others of the turn, in the order of the calls',
+    'is forwarded in one message with the other commands of its event-loop turn, in call order',
     story(async ({ cluster, follower }) => {
       const amounts = Array.from({ length: 500 }, (_, at) => at);
       const totals = await Promise.all(amounts.map((amount) => follower.propose(amount)));
@@ -84,7 +84,7 @@ describe('a command proposed where another replica leads', () => {
   );
 
   it(
-    'tells what the state machine refused',
+    "rejects with the state machine's refusal",
     story(
       async ({ follower }) => {
         const refused = { code: 'KONTIKI_COMMAND_REFUSED', details: { most: 9 } };
@@ -106,7 +106,7 @@ const holds = (message: Message): boolean =>
   message.kind === 'ProposeRequest' && message.proposals.length > 0;
 const accepts = (message: Message): boolean => message.kind === 'ProposeAnswer' && message.accepted;
 
-/** The first message like that has this fate, and no other. */
+/** Applies `fate` to the first matching message only. */
 function meddle(
   cluster: VirtualCluster,
   isMeant: (message: Message) => boolean,
@@ -127,7 +127,7 @@ function gate(): { readonly opens: Promise<void>; readonly open: () => void } {
   return { opens, open: () => open() };
 }
 
-describe('a request to the leader', () => {
+describe('a forwarding request', () => {
   it(
     'that is lost is sent again',
     story(async ({ cluster, leader, follower }) => {
@@ -148,7 +148,7 @@ describe('a request to the leader', () => {
   );
 
   it(
-    'that arrives when a later one is done with is passed over',
+    'that arrives after a later request has completed is ignored',
     story(async ({ cluster, leader, follower }) => {
       const { opens, open } = gate();
       meddle(cluster, holds, opens);
@@ -159,7 +159,7 @@ describe('a request to the leader', () => {
   );
 
   it(
-    'whose answer is lost is asked for, and has the result that the entry had here meanwhile',
+    'whose answer is lost is queried again, and resolves with the result cached on the follower',
     story(async ({ cluster, leader, follower }) => {
       meddle(cluster, accepts, 0);
       const proposal = follower.propose(5);
@@ -171,7 +171,7 @@ describe('a request to the leader', () => {
   );
 
   it(
-    'whose answer comes late has the result that the entry had here meanwhile',
+    'whose answer is late resolves with the result cached on the follower',
     story(async ({ cluster, leader, follower }) => {
       const { opens, open } = gate();
       cluster.fate = (message) => (accepts(message) ? opens : undefined);
@@ -184,9 +184,9 @@ describe('a request to the leader', () => {
   );
 });
 
-describe('while the leader changes', () => {
+describe('forwarding during a leader change', () => {
   it(
-    'a command goes to the next one as soon as there is one',
+    'sends a command to the new leader as soon as one is elected',
     story(async ({ cluster, leader, follower, others }) => {
       const heal = cluster.part([leader]);
       await cluster.until(() => follower.status().leader === null);
@@ -197,7 +197,7 @@ describe('while the leader changes', () => {
   );
 
   it(
-    'what reached a leader that is gone has an unknown outcome, once another leads',
+    'fails with OutcomeUnknown once a new leader is elected, if the old leader received the command and was cut off',
     story(async ({ cluster, leader, follower }) => {
       let heal = (): void => {};
       cluster.fate = (message) => {
@@ -211,7 +211,7 @@ describe('while the leader changes', () => {
   );
 
   it(
-    'what reaches a replica that leads no more goes to the next one',
+    'resends a command to the new leader if it reached a replica that had stepped down',
     story(async ({ cluster, leader, follower }) => {
       const { opens, open } = gate();
       meddle(cluster, holds, opens);
@@ -227,7 +227,7 @@ describe('while the leader changes', () => {
   );
 
   it(
-    'what comes while leadership is handed over waits for the outcome of that',
+    'holds a command until a leadership transfer has finished',
     story(async ({ cluster, leader, follower, others: [other] }) => {
       const transfer = leader.transferLeadership(other?.id);
       expect(await follower.propose(5)).toBe(5);
@@ -237,7 +237,7 @@ describe('while the leader changes', () => {
   );
 
   it(
-    'a replica that comes to lead itself proposes what it had not handed on',
+    'proposes waiting commands locally if the follower itself becomes the leader',
     story(async ({ cluster, leader, follower }) => {
       const transfer = leader.transferLeadership(follower.id);
       const amounts = await Promise.all([1, 1, 1].map((amount) => follower.propose(amount)));
@@ -248,7 +248,7 @@ describe('while the leader changes', () => {
   );
 
   it(
-    'a command that another entry excluded is dropped',
+    'drops a command when a conflicting entry is committed',
     story(
       async ({ cluster, leader, follower, others }) => {
         const heal = cluster.part([leader, follower]);
@@ -264,9 +264,9 @@ describe('while the leader changes', () => {
   );
 });
 
-describe('a refusal is told as it was', () => {
+describe("the leader's refusal of a forwarded command", () => {
   it(
-    'the bounds of the leader hold',
+    'reaches the caller with the limit that was exceeded',
     story(
       async ({ cluster, leader, follower, others }) => {
         const heal = cluster.part(others);
@@ -274,7 +274,7 @@ describe('a refusal is told as it was', () => {
         const refused = { code: 'KONTIKI_OVERLOADED', reason: 'uncommitted-bytes' };
         for (const one of more) {
           await expect(one).rejects.toMatchObject(refused);
-          await expect(one).rejects.toThrow(`${leader.id}, which leads, refused the command`);
+          await expect(one).rejects.toThrow(`the leader, ${leader.id}, refused the command`);
         }
         heal();
         expect(await first).toBe(1);
@@ -285,9 +285,9 @@ describe('a refusal is told as it was', () => {
   );
 });
 
-describe('a session', () => {
+describe('a session with forwarding', () => {
   it(
-    'is opened, used and closed on any replica',
+    'can be opened, used and closed on any replica',
     story(async ({ leader, follower }) => {
       const session = await follower.session();
       expect([await session.propose(5), await session.propose(1)]).toEqual([5, 6]);
@@ -299,7 +299,7 @@ describe('a session', () => {
   );
 
   it(
-    'sends a command again whose leader is lost, and it is applied once',
+    'resends a command when the leader is lost, and applies it once',
     story(async ({ cluster, leader, follower }) => {
       const session = await follower.session();
       const heals: (() => void)[] = [];
@@ -312,7 +312,7 @@ describe('a session', () => {
           return undefined;
         };
       };
-      // Lost with the answer, and with the question.
+      // Cut the leader off as it answers that it has accepted the command.
       cutOffWhenAsked(accepts);
       expect(await session.propose(5)).toBe(5);
       expect(follower.status().leader?.id).not.toBe(leader.id);
@@ -323,7 +323,7 @@ describe('a session', () => {
   );
 
   it(
-    'that is opened while the leader is lost is opened at the next one',
+    'is opened on the new leader if the old one is lost while opening it',
     story(async ({ cluster, leader, follower }) => {
       cluster.fate = (message) => {
         if (accepts(message)) cluster.part([leader]);
@@ -335,7 +335,7 @@ describe('a session', () => {
   );
 
   it(
-    'tells in time that it does not know the outcome',
+    'fails with OutcomeUnknown on timeout if no leader can be reached',
     story(async ({ cluster, leader, follower, others }) => {
       const session = await follower.session();
       cluster.fate = (message) => {

@@ -2,14 +2,15 @@ import { expect, it } from 'vitest';
 import { HostWorld, type Node } from '../../host/world.ts';
 import { Total } from '../nodes.ts';
 
-it('each group of a process hands its commands to its own leader, whichever of them was opened anew', async () => {
+it('each group on a host forwards commands to its own leader, even after one group is reopened', async () => {
   const world = new HostWorld();
   const ids = ['n1', 'n2', 'n3'];
   const hosts = [await world.host('n1'), await world.host('n2'), await world.host('n3')];
   const options = { forwardProposals: true };
   const orders = await world.found('orders', hosts, options);
   const users = await world.found('users', hosts, options);
-  // The storage that they share is of a later boot from here on, and the other group's leader is not.
+  // Reopening `users` raises the boot number of the shared storage, while `orders` keeps running with the old
+  // one.
   await world.ends(users[0]?.close() ?? Promise.reject());
   const bootstrap = { members: ids.map((id) => ({ id, address: id })) };
   const again: Node = await world.ends(

@@ -10,8 +10,8 @@ function setUp() {
   return { clock, timers, rang, set };
 }
 
-describe('timers of one length', () => {
-  it('ring when they are due, in order, behind one timer of the clock', () => {
+describe('timers with the shared delay', () => {
+  it('fire on time and in order, using one clock timer', () => {
     const { clock, rang, set } = setUp();
     set('a');
     clock.advance(30);
@@ -29,7 +29,7 @@ describe('timers of one length', () => {
     expect(clock.timersSet).toBe(0);
   });
 
-  it('do not ring once cleared, and may be cleared again', () => {
+  it('do not fire once cleared, and can be cleared twice', () => {
     const { clock, timers, rang, set } = setUp();
     const first = set('a');
     set('b');
@@ -39,7 +39,7 @@ describe('timers of one length', () => {
     expect(rang).toEqual(['b']);
   });
 
-  it('leave the others where they are when cleared in the middle or at the end', () => {
+  it('are unaffected when a timer in the middle or at the end of the queue is cleared', () => {
     const { clock, timers, rang, set } = setUp();
     const [, middle, end] = [set('a'), set('b'), set('c')];
     timers.clearTimer(middle);
@@ -49,7 +49,7 @@ describe('timers of one length', () => {
     expect(rang).toEqual(['a', 'd']);
   });
 
-  it('may be set and cleared by what rings', () => {
+  it('can be set and cleared from a timer callback', () => {
     const { clock, timers, rang, set } = setUp();
     timers.setTimer(100, {
       onDue() {
@@ -67,8 +67,8 @@ describe('timers of one length', () => {
   });
 });
 
-describe('a timer of another length', () => {
-  it('is one of its own', () => {
+describe('a timer with a different delay', () => {
+  it('gets its own clock timer', () => {
     const { clock, timers, rang, set } = setUp();
     set('common');
     set('short', 10);
@@ -79,8 +79,8 @@ describe('a timer of another length', () => {
   });
 });
 
-describe('once stopped', () => {
-  it('nothing is left when the last one is cleared', () => {
+describe('a stopped shared timer', () => {
+  it('releases its clock timer when the last queued timer is cleared', () => {
     const { clock, timers, set } = setUp();
     const last = set('a');
     timers.stop();
@@ -89,7 +89,7 @@ describe('once stopped', () => {
     expect(clock.timersSet).toBe(0);
   });
 
-  it('nothing is left where none waits', () => {
+  it('releases its clock timer immediately if the queue is empty', () => {
     const { clock, timers, set } = setUp();
     timers.clearTimer(set('a'));
     timers.stop();

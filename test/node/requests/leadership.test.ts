@@ -16,7 +16,7 @@ afterEach(() => nodes.close());
 const outcome = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);
 
 describe('reads', () => {
-  it('are served by every replica, and see what was acknowledged before', async () => {
+  it('are served by every replica, reflect all acknowledged commands, and append nothing to the log', async () => {
     const { leader, nodes: all } = await nodes.found(['a', 'b', 'c']);
     for (let total = 1; total <= 20; total += 1) {
       await leader.propose(1);
@@ -27,7 +27,7 @@ describe('reads', () => {
     expect(leader.status().lastIndex).toBe(lastIndex);
   });
 
-  it('by a lease are served by every replica too, where clocks have a bound', async () => {
+  it('with a lease are served by every replica when a clock drift bound is configured', async () => {
     const { leader, nodes: all } = await nodes.found(['a', 'b', 'c'], () => ({
       readConsistency: 'lease',
       raft: { clockDriftMaxRatio: 0.1 },
@@ -38,7 +38,7 @@ describe('reads', () => {
     }
   });
 
-  it('by a lease are refused where they have none, in open and in the call', async () => {
+  it('with a lease are refused by both open() and read() when leases are not configured', async () => {
     const { leader } = await nodes.found(['a', 'b', 'c']);
     expect(await outcome(leader.read('total', { consistency: 'lease' }))).toBeInstanceOf(InvalidOptions);
     expect(await outcome(nodes.open({ id: 'd', readConsistency: 'lease' }))).toMatchObject({
@@ -46,7 +46,7 @@ describe('reads', () => {
     });
   });
 
-  it('that are local prove how stale they may be', async () => {
+  it('with local consistency succeed only within the proven staleness bound', async () => {
     const { followers } = await nodes.found(['a', 'b', 'c']);
     const [follower] = followers;
     if (follower === undefined) throw new Error('no follower');
@@ -59,7 +59,7 @@ describe('reads', () => {
     );
   });
 
-  it('on a replica that reaches no leader end in time, and say why', async () => {
+  it('time out with an explanation on a replica that has no leader', async () => {
     const lonely = await nodes.open({
       id: 'a',
       bootstrap: {
@@ -79,22 +79,22 @@ describe('reads', () => {
 });
 
 describe('a proposal while no leader is known', () => {
-  it('fails at once, or waits for one, as asked', async () => {
+  it('fails immediately by default, and waits for a leader with whenNoLeader: wait', async () => {
     const members = ['a', 'b'].map((id) => ({ id, address: id }));
     const first = await nodes.open({ id: 'a', bootstrap: { members } });
     expect(await outcome(first.propose(1))).toMatchObject({ code: 'KONTIKI_NOT_LEADER', leader: null });
     const waiting = outcome(first.propose(1, { whenNoLeader: 'wait' }));
     const second = await nodes.open({ id: 'b', bootstrap: { members } });
     const answer = await waiting;
-    // Whoever of the two was elected.
+    // Either replica may have won the election.
     if (answer === 1) expect(first.status().role).toBe('leader');
     else expect(answer).toMatchObject({ code: 'KONTIKI_NOT_LEADER', leader: { id: 'b', address: 'b' } });
     expect(second.status().leader).not.toBeNull();
   });
 });
 
-describe('handing over leadership', () => {
-  it('goes to whom it was asked for, and proposals made meanwhile are answered', async () => {
+describe('a leadership transfer', () => {
+  it('makes the named voter the leader, and settles proposals made in the meantime', async () => {
     const { leader, followers } = await nodes.found(['a', 'b', 'c']);
     const [target] = followers;
     if (target === undefined) throw new Error('no follower');
@@ -108,16 +108,16 @@ describe('handing over leadership', () => {
     expect(await target.propose(10)).toBe(answer === 2 ? 12 : 11);
   });
 
-  it('goes to the fittest where nobody is named', async () => {
+  it('picks a follower when no target is named, and does not start if its signal is already aborted', async () => {
     const { leader, followers } = await nodes.found(['a', 'b', 'c']);
     const nothing = leader.transferLeadership(null, { signal: AbortSignal.abort() });
     await expect(nothing).rejects.toMatchObject({ reason: 'gave-up', outcomeKnown: true });
-    await expect(nothing).rejects.toThrow(/nothing was begun/);
+    await expect(nothing).rejects.toThrow(/the transfer was not started/);
     const next = await leader.transferLeadership();
     expect(followers.map(({ id }) => id)).toContain(next.id);
   });
 
-  it('is refused at once, with the reason', async () => {
+  it('is refused immediately, with a reason, for an invalid target or on a follower', async () => {
     const { leader, followers } = await nodes.found(['a', 'b', 'c']);
     const reason = async (node: Node, to?: string): Promise<unknown> => {
       const error = await outcome(node.transferLeadership(to));
@@ -130,7 +130,7 @@ describe('handing over leadership', () => {
     expect(leader.status().role).toBe('leader');
   });
 
-  it('to one that is gone ends in time, and the leader goes on', async () => {
+  it('to a stopped replica times out, and the leader remains the leader', async () => {
     const { leader, followers } = await nodes.found(['a', 'b', 'c']);
     const [gone] = followers;
     if (gone === undefined) throw new Error('no follower');
@@ -147,7 +147,7 @@ describe('handing over leadership', () => {
     expect(leader.status().role).toBe('leader');
   });
 
-  it('comes before the end of a leader that is closed', async () => {
+  it('happens automatically when the leader is closed', async () => {
     const { leader, followers } = await nodes.found(['a', 'b', 'c']);
     await leader.propose(1);
     const reasons: string[] = [];
@@ -160,10 +160,10 @@ describe('handing over leadership', () => {
     expect(reasons).toContain(`${leader.id} hands over`);
   });
 
-  it('that is under way is what a leader that is closed waits for', async () => {
+  it('that is in progress keeps its target when the leader is closed', async () => {
     const { leader, followers } = await nodes.found(['a', 'b', 'c']);
     await leader.propose(1);
-    // Not whom it would choose by itself.
+    // Choose a target that the leader would not pick by itself.
     const target = followers.at(-1);
     if (target === undefined) throw new Error('no follower');
     const campaigns: string[] = [];
@@ -177,7 +177,7 @@ describe('handing over leadership', () => {
 });
 
 describe('stepping down', () => {
-  it('makes another lead', async () => {
+  it('lets another replica become the leader', async () => {
     const { leader, followers } = await nodes.found(['a', 'b', 'c']);
     leader.stepDown();
     expect(leader.status().role).toBe('follower');
@@ -186,15 +186,15 @@ describe('stepping down', () => {
     expect(await next.propose(1)).toBe(1);
   });
 
-  it('is refused by the only voter', async () => {
+  it('is refused on the only voter', async () => {
     const { leader } = await nodes.found(['a']);
     expect(() => leader.stepDown()).toThrow(StepDownRefused);
     expect(await leader.propose(1)).toBe(1);
   });
 });
 
-describe('a leader that stands still', () => {
-  it('because its disk hangs hands over, and stays away until it is answered', async () => {
+describe('a stalled leader', () => {
+  it('transfers leadership when its disk hangs, and catches up once the disk responds', async () => {
     const disks = new Map(['a', 'b', 'c'].map((id) => [id, new HeldStorage()]));
     const { leader, followers } = await nodes.found([...disks.keys()], (id) => ({
       storageStallMs: 300,
@@ -205,9 +205,10 @@ describe('a leader that stands still', () => {
     const stalled: unknown[] = [];
     leader.on('stalled', (event) => stalled.push(event.what));
     disk.holding = true;
-    // The others commit it without the leader's disk.
+    // The followers commit the entry without the leader's disk.
     expect(await leader.propose(1)).toBe(2);
-    // The process stands still for so long that no core trusts its clock: what was acknowledged stays acknowledged.
+    // Block the process for so long that every core distrusts its clock. Acknowledged commands must survive
+    // this.
     standStill(700);
     const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
     expect(stalled).toEqual(['storage']);
@@ -218,13 +219,13 @@ describe('a leader that stands still', () => {
     await eventually(() => (leader.status().appliedIndex === next.status().appliedIndex ? true : undefined));
   });
 
-  it('because a command does not end hands over, and the others go on', async () => {
+  it('transfers leadership when apply() hangs, and the other replicas keep serving', async () => {
     const release: (() => void)[] = [];
     class Sticky extends Total {
       sticks = false;
       override apply(amount: number): number {
         if (amount !== 7 || !this.sticks) return super.apply(amount);
-        // Typed as a number by its parent; the node takes a promise as well.
+        // The parent class declares a number, but the node also accepts a promise.
         return new Promise<number>((resolve) =>
           release.push(() => resolve(super.apply(amount))),
         ) as unknown as number;

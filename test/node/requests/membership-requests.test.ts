@@ -3,16 +3,16 @@ import { nodeClock } from '../../../src/doors/node-clock.ts';
 import { MembershipRefused, OutcomeUnknown } from '../../../src/node/errors.ts';
 import { MembershipRequests } from '../../../src/node/requests/membership-requests.ts';
 
-describe('a change of the membership that nobody answers', () => {
-  it('was not begun while there is no core', async () => {
+describe('a membership change that gets no answer from the Raft core', () => {
+  it('is refused while no core is running', async () => {
     const requests = new MembershipRequests(nodeClock(), () => null);
     await expect(requests.change({ remove: ['n2'] }, {})).rejects.toBeInstanceOf(MembershipRefused);
     await expect(requests.abort({})).rejects.toMatchObject({ reason: 'not-leader' });
   });
 
-  it('is in doubt when the core failed over it, with the reason', async () => {
-    const broken = new Error('something Raft rules out');
-    // As the replica does: it stops, which is told before the call returns.
+  it('has an unknown outcome if the core failed on it, with the failure as the cause', async () => {
+    const broken = new Error('a Raft invariant was violated');
+    // Mimic the replica, which stops its requests before the failed call into the core returns.
     const requestsOf = (): MembershipRequests => {
       const requests: MembershipRequests = new MembershipRequests(nodeClock(), () => {
         requests.stop(broken);

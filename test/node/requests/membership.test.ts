@@ -24,8 +24,8 @@ const votersOf = (node: Node): string[] =>
     .sort();
 const joinVia = (...ids: string[]) => ({ join: { seeds: ids.map((id) => ({ id, address: id })) } });
 
-describe('a newcomer', () => {
-  it('needs its own id and one member to ask, and is let in when the operator says so', async () => {
+describe('a server that joins a cluster', () => {
+  it('needs only its id and one seed, and is admitted by changeMembership', async () => {
     const { leader } = await nodes.found(['n1']);
     expect(await leader.propose(5)).toBe(5);
     const answered: string[] = [];
@@ -52,7 +52,7 @@ describe('a newcomer', () => {
     expect(await leader.propose(1)).toBe(6);
   });
 
-  it('may be asked for as soon as somebody leads: the change waits for the first entry of the term', async () => {
+  it('can be changed as soon as it is elected leader: the change waits for the first entry of its term', async () => {
     const founder = await nodes.open({ id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } });
     const change = new Promise<Configuration>((resolve, reject) => {
       founder.once('leader-changed', () => {
@@ -63,7 +63,7 @@ describe('a newcomer', () => {
     expect((await change).voters).toMatchObject([{ id: 'n1', metadata: { zone: 'a' } }]);
   });
 
-  it('is named by its id, alone or in an object', async () => {
+  it('can be named in a change by a plain id or by { id }', async () => {
     const { leader } = await nodes.found(['n1', 'n2', 'n3']);
     const { learners } = await leader.changeMembership({
       demote: [{ id: leader.id === 'n3' ? 'n2' : 'n3' }],
@@ -73,7 +73,7 @@ describe('a newcomer', () => {
     expect((await leader.changeMembership({ remove: [id] })).learners).toEqual([]);
   });
 
-  it('may be named before it comes: the change waits for it', async () => {
+  it('can be added before it starts: the change waits for its join request', async () => {
     const { leader } = await nodes.found(['n1']);
     const change = leader.changeMembership({ add: [{ id: 'n2', role: 'learner' }] });
     await nodes.open({ id: 'n2', ...joinVia('n1') });
@@ -81,7 +81,7 @@ describe('a newcomer', () => {
     expect([voters.map(({ id }) => id), learners.map(({ id }) => id)]).toEqual([['n1'], ['n2']]);
   });
 
-  it('that does not come in time leaves everything as it was', async () => {
+  it('leaves the configuration unchanged if it does not ask to join before the change times out', async () => {
     const { leader } = await nodes.found(['n1']);
     const before = leader.status().configuration;
     const change = leader.changeMembership({ add: [{ id: 'n2' }] }, { timeoutMs: 30 });
@@ -94,7 +94,7 @@ describe('a newcomer', () => {
     expect(leader.status().configuration).toBe(before);
   });
 
-  it('is told by a follower whom to ask', async () => {
+  it('is redirected to the leader by a follower', async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
     const follower = followers[0];
     if (follower === undefined) throw new Error('no follower');
@@ -110,7 +110,7 @@ describe('a newcomer', () => {
     expect(votersOf(newcomer)).toEqual(['n1', 'n2', 'n3', 'n4']);
   });
 
-  it('never founds a cluster, even as the head of nobody else’s list', async () => {
+  it('never takes part in a bootstrap, even if another replica lists it as an initial member', async () => {
     const members = [
       { id: 'n1', address: 'n1' },
       { id: 'n2', address: 'n2' },
@@ -122,8 +122,8 @@ describe('a newcomer', () => {
   });
 });
 
-describe('a change of the membership', () => {
-  it('is refused at once, with its reason', async () => {
+describe('a membership change', () => {
+  it('is refused immediately, with a reason, when it cannot be carried out', async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2']);
     await leader.propose(0);
     const reasonOf = async (change: Promise<unknown>): Promise<string> => {
@@ -148,11 +148,11 @@ describe('a change of the membership', () => {
     const elsewhere = follower.changeMembership({ remove: ['n1'] });
     expect(await reasonOf(elsewhere)).toBe('not-leader');
     await expect(elsewhere).rejects.toMatchObject({ leader: { id: leader.id, address: leader.id } });
-    await expect(elsewhere).rejects.toThrow(`; ${leader.id} at ${leader.id} leads`);
+    await expect(elsewhere).rejects.toThrow(`; the leader is ${leader.id} at ${leader.id}`);
     expect(votersOf(leader)).toEqual(['n1', 'n2']);
   });
 
-  it('passes the compare-and-set with the id of the configuration in force', async () => {
+  it('succeeds when `expected` is the id of the current configuration', async () => {
     const { leader } = await nodes.found(['n1', 'n2']);
     const { id } = leader.status().configuration;
     const other = leader.id === 'n1' ? 'n2' : 'n1';
@@ -162,7 +162,7 @@ describe('a change of the membership', () => {
     expect(configuration.id).not.toBe(id);
   });
 
-  it('can be aborted while a new member does not catch up', async () => {
+  it('can be aborted while a new member is failing to catch up', async () => {
     const { leader } = await nodes.found(['n1']);
     await leader.propose(0);
     const stranger = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
@@ -180,7 +180,7 @@ describe('a change of the membership', () => {
     expect(leader.status().change).toBeNull();
   });
 
-  it('leaves a newcomer that was to join able to come again with its directory, started anew', async () => {
+  it('that was aborted lets its new member restart with the same directory and be added again', async () => {
     const { leader } = await nodes.found(['n1']);
     await leader.propose(0);
     const storage = memoryStorage();
@@ -198,7 +198,7 @@ describe('a change of the membership', () => {
     expect(configuration.voters.map(({ id }) => id)).toEqual(['n1', 'n2']);
   });
 
-  it('is left alone by an abort, and not begun, with a signal that is aborted already or no time to wait', async () => {
+  it('is neither started nor aborted by a call with an already aborted signal or an invalid timeout', async () => {
     const { leader } = await nodes.found(['n1']);
     await leader.propose(0);
     const signal = AbortSignal.abort(new Error('enough'));
@@ -218,7 +218,7 @@ describe('a change of the membership', () => {
     await settled;
   });
 
-  it('that waits for a newcomer can be aborted too', async () => {
+  it('can be aborted while it waits for a join request', async () => {
     const { leader } = await nodes.found(['n1']);
     const change = leader.changeMembership({ add: [{ id: 'n2' }] });
     const settled = expect(change).rejects.toBeInstanceOf(MembershipAborted);
@@ -226,16 +226,16 @@ describe('a change of the membership', () => {
     await settled;
   });
 
-  it('that the leader gives up for lack of progress ends as aborted', async () => {
+  it('is aborted by the leader when a new member makes no progress', async () => {
     const { leader } = await nodes.found(['n1'], () => ({ raft: { catchUpTimeoutMs: 50 } }));
     await leader.propose(0);
     const stranger = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
     await expect(leader.changeMembership({ add: [stranger] })).rejects.toThrow(
-      /the membership is as it was: n2 got no further for 50 ms/,
+      /the membership is unchanged: n2 got no further for 50 ms/,
     );
   });
 
-  it('goes on when its caller stops waiting, and says so', async () => {
+  it('continues when its caller stops waiting, and the caller gets OutcomeUnknown', async () => {
     const { leader } = await nodes.found(['n1']);
     await leader.propose(0);
     const stranger = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
@@ -243,13 +243,13 @@ describe('a change of the membership', () => {
     const change = leader.changeMembership({ add: [stranger] }, { signal: controller.signal });
     await eventually(() => truth(leader.status().change !== null));
     controller.abort(new Error('enough'));
-    await expect(change).rejects.toThrow(/the change of the membership goes on: aborted by the caller/);
+    await expect(change).rejects.toThrow(/the membership change is still in progress: aborted by the caller/);
     await expect(change).rejects.toBeInstanceOf(OutcomeUnknown);
     expect(leader.status().change).not.toBeNull();
     await leader.abortMembershipChange();
   });
 
-  it('is in doubt when its leader is closed', async () => {
+  it('has an unknown outcome when the leader is closed', async () => {
     const { leader } = await nodes.found(['n1']);
     await leader.propose(0);
     const stranger = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
@@ -260,7 +260,7 @@ describe('a change of the membership', () => {
     await settled;
   });
 
-  it('replaces every member, one by one, and forgets nothing', async () => {
+  it('can replace every member, one by one, without losing data', async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
     let members = [leader, ...followers];
     expect(await leader.propose(5)).toBe(5);
@@ -285,8 +285,8 @@ describe('a change of the membership', () => {
   });
 });
 
-describe('a member that is removed', () => {
-  it('stops by itself, also when it led', async () => {
+describe('a removed member', () => {
+  it('stops by itself, even if it was the leader', async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
     await leader.propose(1);
     const events = Promise.all([next(leader, 'removed'), next(leader, 'stopped')]);
@@ -295,12 +295,12 @@ describe('a member that is removed', () => {
     const [removed, { error }] = await events;
     expect(removed.configuration.id).toBe(configuration.id);
     expect(error).toBeInstanceOf(Removed);
-    await expect(leader.propose(1)).rejects.toThrow(/the cluster does not list this replica any more/);
+    await expect(leader.propose(1)).rejects.toThrow(/this replica was removed from the cluster/);
     const next1 = await eventually(() => followers.find((node) => node.status().role === 'leader'));
     expect(await next1.propose(1)).toBe(2);
   });
 
-  it('while it was away is told when it asks', async () => {
+  it('that was offline during the change stops with Removed when it restarts', async () => {
     const storage = memoryStorage();
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], (id) =>
       id === 'n3' ? { storage } : {},
@@ -317,13 +317,13 @@ describe('a member that is removed', () => {
     expect(votersOf(leading)).toEqual(['n1', 'n2']);
   });
 
-  it('is added at the first call once its folder is empty, though its earlier life had asked as well', async () => {
+  it('can be added again on the first try after its directory is wiped, although its old incarnation also asked to join', async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
     const [{ id } = leader] = followers;
     const stopped = Promise.all(followers.map((node) => (node.id === id ? next(node, 'stopped') : null)));
     const { id: expected } = await leader.changeMembership({ remove: [id] });
     await stopped;
-    // It was told so when it asked to be let in.
+    // The old incarnation learned of its removal by sending a join request, which the leader still lists.
     expect(leader.status().newcomers).toMatchObject([{ id }]);
     const back = await nodes.open({ id, ...joinVia(leader.id) });
     await leader.changeMembership({ add: [{ id }] }, { expected });
@@ -332,7 +332,7 @@ describe('a member that is removed', () => {
   });
 });
 
-/** A leader that has just been elected refuses changes for a moment. */
+/** Retries a membership change that a newly elected leader briefly refuses. */
 async function retrying<T>(act: () => Promise<T>): Promise<T> {
   for (;;) {
     try {

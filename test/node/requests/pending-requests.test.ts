@@ -14,8 +14,8 @@ function waiter() {
   };
 }
 
-describe('who waits for which entry', () => {
-  it('is told the result when that very entry is applied', () => {
+describe('a waiter registered for a log entry', () => {
+  it('receives the result when exactly that entry is applied', () => {
     const pending = new PendingRequests();
     const w = waiter();
     pending.register(5, 2, w);
@@ -25,7 +25,7 @@ describe('who waits for which entry', () => {
     expect(w.seen).toEqual(['mine']);
   });
 
-  it('is dropped when a committed entry of a higher term stands at its index', () => {
+  it('is dropped when an entry of a higher term is committed at its index', () => {
     const pending = new PendingRequests();
     const w = waiter();
     pending.register(5, 2, w);
@@ -34,7 +34,7 @@ describe('who waits for which entry', () => {
     expect(w.seen[0]).toBeInstanceOf(ProposalDropped);
   });
 
-  it('is dropped when a committed entry of a higher term stands below its index', () => {
+  it('is dropped when an entry of a higher term is committed below its index', () => {
     const pending = new PendingRequests();
     const w = waiter();
     pending.register(7, 2, w);
@@ -42,7 +42,7 @@ describe('who waits for which entry', () => {
     expect(w.seen[0]).toBeInstanceOf(ProposalDropped);
   });
 
-  it('is dropped when a later leader committed an entry of a lower term at its index, as all others there', () => {
+  it('is dropped, like all waiters at its index, when an entry of a lower term is committed there', () => {
     const pending = new PendingRequests();
     const [first, second, above] = [waiter(), waiter(), waiter()];
     pending.register(5, 4, first);
@@ -59,7 +59,7 @@ describe('who waits for which entry', () => {
     expect([first, second, above].map(({ seen }) => seen.length)).toEqual([1, 1, 1]);
   });
 
-  it('keeps waiting when a committed entry of a higher term stands above its index', () => {
+  it('keeps its result when an entry of a higher term is committed above its index', () => {
     const pending = new PendingRequests();
     const w = waiter();
     pending.register(5, 2, w);
@@ -68,7 +68,7 @@ describe('who waits for which entry', () => {
     expect(w.seen).toEqual(['mine']);
   });
 
-  it('tells two proposals of one index and different terms apart', () => {
+  it('is distinguished from a waiter with the same index and a different term', () => {
     const pending = new PendingRequests();
     const [first, second] = [waiter(), waiter()];
     pending.register(5, 2, first);
@@ -78,7 +78,7 @@ describe('who waits for which entry', () => {
     expect(first.seen[0]).toBeInstanceOf(ProposalDropped);
   });
 
-  it('is left in doubt when nothing more will be learnt', () => {
+  it('fails with OutcomeUnknown when the node closes', () => {
     const pending = new PendingRequests();
     const [proposal, next, displaced] = [waiter(), waiter(), waiter()];
     pending.register(5, 2, displaced);
@@ -92,7 +92,7 @@ describe('who waits for which entry', () => {
     expect(proposal.seen).toHaveLength(1);
   });
 
-  it('is left in doubt where a snapshot covers the entry, and goes on waiting above it', () => {
+  it('fails with OutcomeUnknown if a restored snapshot covers its entry, and otherwise keeps waiting', () => {
     const pending = new PendingRequests();
     const [covered, last, above] = [waiter(), waiter(), waiter()];
     pending.register(5, 2, covered);
@@ -108,7 +108,7 @@ describe('who waits for which entry', () => {
     expect(above.seen).toEqual(['mine']);
   });
 
-  it('is dropped where a snapshot ends at or below its index with a higher term', () => {
+  it('is dropped when a restored snapshot ends at or below its index with a higher term', () => {
     const pending = new PendingRequests();
     const [at, above, below] = [waiter(), waiter(), waiter()];
     pending.register(6, 2, at);
@@ -120,14 +120,14 @@ describe('who waits for which entry', () => {
   });
 });
 
-describe('who learns only late where its entry stands', () => {
+describe('a waiter that registers late, for a forwarded proposal', () => {
   const late = (pending: PendingRequests, index: number, term: number): unknown[] => {
     const w = waiter();
     pending.registerLate(index, term, w);
     return w.seen;
   };
 
-  it('waits for it as anybody else, if it is not applied yet', () => {
+  it('waits normally if its entry has not been applied yet', () => {
     const pending = new PendingRequests();
     pending.onApplied(entry(4, 2), 'other');
     const seen = late(pending, 5, 2);
@@ -136,7 +136,7 @@ describe('who learns only late where its entry stands', () => {
     expect(seen).toEqual(['mine']);
   });
 
-  it('is told at once what came of it, if that was remembered', () => {
+  it('is settled immediately if the outcome of its entry is cached', () => {
     const pending = new PendingRequests();
     const refusal = new CommandRefused('too much');
     pending.remember();
@@ -148,7 +148,7 @@ describe('who learns only late where its entry stands', () => {
     expect(late(pending, 6, 2)[0]).toBeInstanceOf(ProposalDropped);
   });
 
-  it('is in doubt where nothing is known of the entry any more', () => {
+  it('fails with OutcomeUnknown if the outcome of its entry is not cached', () => {
     const pending = new PendingRequests();
     pending.onApplied(entry(4, 2), 'before');
     pending.remember();

@@ -8,7 +8,7 @@ import { ManualClock } from '../manual-clock.ts';
 
 const bytes = (n: number): Uint8Array => new Uint8Array([n]);
 
-/** What an entry takes in memory beside its command. */
+/** The in-memory size of an entry, excluding its command. */
 const entryBytes = 464;
 
 function setUp(pendingMax = 10) {
@@ -23,7 +23,10 @@ function setUp(pendingMax = 10) {
   const batches: (readonly Proposal[])[] = [];
   const leader = { known: null as { id: string; address: string } | null };
   let next = 1;
-  /** The core takes so many batches. */
+  /**
+   * Flushes the queue into a fake core, which refuses with `refuse`. For `overloaded`, it first accepts
+   * `takes` batches.
+   */
   const flush = (refuse?: 'not-leader' | 'overloaded' | 'transferring-leadership', takes = 0): void =>
     queue.flush(
       (batch): ProposeResult => {
@@ -46,7 +49,7 @@ function setUp(pendingMax = 10) {
   return { clock, queue, batches, flush, apply, leader };
 }
 
-describe('the proposals of one turn', () => {
+describe('the proposals of one event-loop turn', () => {
   it('become one batch, in order', async () => {
     const { queue, batches, flush, apply } = setUp();
     const first = queue.propose(bytes(1), {});
@@ -64,21 +67,21 @@ describe('the proposals of one turn', () => {
     expect(queue.unsettled).toBe(0);
   });
 
-  it('are taken in pieces by what they take in memory, however small they are', () => {
+  it('are split into batches by their in-memory size, even when the commands are tiny', () => {
     const { queue, batches, flush } = setUp();
     for (const n of [1, 2, 3, 4, 5]) queue.propose(bytes(n), {}).catch(() => {});
     flush();
     expect(batches.map((batch) => batch.length)).toEqual([2, 2, 1]);
   });
 
-  it('all hear of a refusal', async () => {
+  it('all fail when the core refuses their batch', async () => {
     const { queue, flush } = setUp();
     const proposals = [queue.propose(bytes(1), {}), queue.propose(bytes(2), {})];
     flush('not-leader');
     for (const proposal of proposals) await expect(proposal).rejects.toBeInstanceOf(NotLeader);
   });
 
-  it('wait while leadership is being handed over, and go first after it', async () => {
+  it('stay queued during a leadership transfer, and go first after it', async () => {
     const { queue, batches, flush, apply } = setUp();
     const early = queue.propose(bytes(1), {});
     flush('transferring-leadership');
@@ -91,7 +94,7 @@ describe('the proposals of one turn', () => {
     expect(await Promise.all([early, late])).toEqual(['one', 'two']);
   });
 
-  it('that would rather wait for a leader are proposed once this replica leads, the others refused', async () => {
+  it('stay queued without a leader only with whenNoLeader: wait, and are proposed once this replica leads', async () => {
     const { queue, batches, flush, apply } = setUp();
     const hasty = queue.propose(bytes(1), {});
     const patient = queue.propose(bytes(2), { whenNoLeader: 'wait' });
@@ -105,7 +108,7 @@ describe('the proposals of one turn', () => {
     expect(await patient).toBe('one');
   });
 
-  it('that would rather wait for a leader hear who it is, or that none came in time', async () => {
+  it('with whenNoLeader: wait fail with the address of another leader, or are dropped on timeout', async () => {
     const { clock, queue, flush, leader } = setUp();
     const first = queue.propose(bytes(1), { whenNoLeader: 'wait' });
     flush('not-leader');
@@ -123,7 +126,7 @@ describe('the proposals of one turn', () => {
     expect(queue.unsettled).toBe(0);
   });
 
-  it('that wait for a hand-over in vain were surely not proposed', async () => {
+  it('are dropped without being proposed if they time out during a leadership transfer', async () => {
     const { clock, queue, flush, batches } = setUp();
     const proposal = queue.propose(bytes(1), {});
     flush('transferring-leadership');
@@ -133,7 +136,7 @@ describe('the proposals of one turn', () => {
     expect(batches).toEqual([]);
   });
 
-  it('beyond the bound are refused at once, and taken again when some have settled', async () => {
+  it('are refused beyond the pending limit, and accepted again once some have settled', async () => {
     const { queue, flush, apply } = setUp(2);
     const taken = [queue.propose(bytes(1), {}), queue.propose(bytes(2), {})];
     await expect(queue.propose(bytes(3), {})).rejects.toBeInstanceOf(Overloaded);
@@ -148,8 +151,8 @@ describe('the proposals of one turn', () => {
   });
 });
 
-describe('a core that throws', () => {
-  it('leaves the outcome of what it was given unknown, at once', async () => {
+describe('an exception in the Raft core', () => {
+  it('immediately fails the flushed proposals with OutcomeUnknown', async () => {
     const { queue } = setUp();
     const proposal = queue.propose(bytes(1), {});
     const broken = (): never => {
@@ -164,8 +167,8 @@ describe('a core that throws', () => {
   });
 });
 
-describe('giving up', () => {
-  it('before the log took it, a proposal surely has no effect and is not proposed', async () => {
+describe('proposal timeouts and aborts', () => {
+  it('a proposal that times out before it is appended is dropped and never proposed', async () => {
     const { clock, queue, batches, flush } = setUp();
     const proposal = queue.propose(bytes(1), { timeoutMs: 5 });
     clock.advance(5);
@@ -174,7 +177,7 @@ describe('giving up', () => {
     expect(batches).toEqual([]);
   });
 
-  it('after the log took it, the outcome is unknown', async () => {
+  it('a proposal that times out after it is appended has an unknown outcome', async () => {
     const { clock, queue, flush } = setUp();
     const proposal = queue.propose(bytes(1), {});
     flush();
@@ -184,7 +187,7 @@ describe('giving up', () => {
     await expect(proposal).rejects.toBeInstanceOf(OutcomeUnknown);
   });
 
-  it('by an abort tells the same, with the reason as cause', async () => {
+  it('an aborted proposal fails like one that timed out, with the abort reason as the cause', async () => {
     const { queue, flush } = setUp();
     const controller = new AbortController();
     const proposal = queue.propose(bytes(1), { signal: controller.signal });
@@ -199,7 +202,7 @@ describe('giving up', () => {
     );
   });
 
-  it('leaves no timer behind once the node has stopped', async () => {
+  it('no timer remains once the node has stopped', async () => {
     const { clock, queue, flush, apply } = setUp();
     const [first, second] = [queue.propose(bytes(1), {}), queue.propose(bytes(2), { timeoutMs: 50 })];
     expect(clock.timersSet).toBe(2);
@@ -212,7 +215,7 @@ describe('giving up', () => {
     expect(clock.timersSet).toBe(0);
   });
 
-  it('takes only a positive timeout', async () => {
+  it('the timeout must be a positive, finite number', async () => {
     const { queue } = setUp();
     for (const timeoutMs of [0, -1, Number.NaN, Number.POSITIVE_INFINITY]) {
       await expect(queue.propose(bytes(1), { timeoutMs })).rejects.toThrow(
@@ -222,14 +225,14 @@ describe('giving up', () => {
   });
 });
 
-describe('a burst', () => {
+describe('a burst of proposals', () => {
   const outcome = (promise: Promise<string>): Promise<string> =>
     promise.then(
       (value) => value,
       (error: unknown) => (error instanceof Overloaded ? error.reason : String(error)),
     );
 
-  it('is handed over in pieces', () => {
+  it('is passed to the core in several batches', () => {
     const { queue, batches, flush } = setUp();
     for (const size of [3, 1, 2, 3]) queue.propose(new Uint8Array(size), {}).catch(() => {});
     flush();
@@ -239,7 +242,7 @@ describe('a burst', () => {
     expect(shape).toEqual([[3, 1], [2], [3]]);
   });
 
-  it('that is too much as a whole is refused in part, and the part is the last one', async () => {
+  it('that overloads the core has its first proposals accepted and the rest refused', async () => {
     const { queue, batches, flush, apply } = setUp();
     const outcomes = [3, 1, 2, 3].map((size) => outcome(queue.propose(new Uint8Array(size), {})));
     flush('overloaded', 1);
@@ -254,7 +257,7 @@ describe('a burst', () => {
     ]);
   });
 
-  it('is refused at once beyond what could ever be taken, and one command always fits', async () => {
+  it("is refused beyond the queue's byte limit, although a single command always fits", async () => {
     const { queue, batches, flush } = setUp();
     outcome(queue.propose(new Uint8Array(50), {}));
     expect(await outcome(queue.propose(new Uint8Array(1), {}))).toBe('queued-bytes');
@@ -267,7 +270,7 @@ describe('a burst', () => {
     expect(batches.flat().map((one) => (one.kind === 'noop' ? 0 : one.payload.length))).toEqual([50, 10]);
   });
 
-  it('still counts while leadership is handed over, and no more once it has gone', async () => {
+  it('counts towards the byte limit during a leadership transfer, until it is flushed', async () => {
     const { queue, batches, flush } = setUp();
     for (const size of [4, 6]) outcome(queue.propose(new Uint8Array(size), {}));
     flush('transferring-leadership');
@@ -279,7 +282,7 @@ describe('a burst', () => {
     expect(batches).toHaveLength(3);
   });
 
-  it('of callers who give up does not grow what is filed for ever', async () => {
+  it('that timed out counts towards the pending limit until its entries are applied', async () => {
     const { queue, flush, clock, apply } = setUp(3);
     const given = [1, 2, 3].map(() => outcome(queue.propose(bytes(1), {})));
     flush();

@@ -38,8 +38,8 @@ function setUp(pendingMax = 10) {
 
 const linearizable = 'linearizable';
 
-describe('reads that are to be linearizable', () => {
-  it('share one question a turn, and are answered once what they must see is applied', async () => {
+describe('linearizable reads', () => {
+  it('share one read index request per event-loop turn, and are answered once that index is applied', async () => {
     const { queue, asked, state } = setUp();
     const reads = [queue.read('x', linearizable, {}), queue.read('y', linearizable, {})];
     queue.flush();
@@ -54,7 +54,7 @@ describe('reads that are to be linearizable', () => {
     expect(queue.unsettled).toBe(0);
   });
 
-  it('are granted each by itself: neither by an earlier question nor by a later one', async () => {
+  it('are granted only by their own read index request, not by an earlier or later one', async () => {
     const { queue } = setUp();
     const first = queue.read('first', linearizable, {});
     queue.flush();
@@ -72,7 +72,7 @@ describe('reads that are to be linearizable', () => {
     expect(await second).toBe('second at 5');
   });
 
-  it('are not granted by an answer that was for another boot', () => {
+  it('ignore a grant that carries a different boot number', () => {
     const { queue } = setUp();
     const read = queue.read('x', linearizable, {});
     read.catch(() => {});
@@ -81,7 +81,7 @@ describe('reads that are to be linearizable', () => {
     expect(queue.unsettled).toBe(1);
   });
 
-  it('are asked for anew when the storage was reopened; what was granted stands', async () => {
+  it('are requested again after the storage is reopened, while earlier grants remain valid', async () => {
     const { queue, asked, core, state } = setUp();
     const granted = queue.read('granted', linearizable, {});
     queue.flush();
@@ -98,7 +98,7 @@ describe('reads that are to be linearizable', () => {
     expect(await Promise.all([granted, waiting])).toEqual(['granted at 9', 'waiting at 9']);
   });
 
-  it('let others have their turn where the answers take long, and go on after it', async () => {
+  it('yield to the event loop when queries are slow, then continue', async () => {
     const { queue, state, clock } = setUp();
     const answered: string[] = [];
     state.query = (text) => {
@@ -110,7 +110,7 @@ describe('reads that are to be linearizable', () => {
     queue.flush();
     queue.granted({ boot: 1, sequence: 1 }, 5);
     expect(answered).toEqual(['a', 'b', 'c']);
-    // A command is being applied: its end looks again.
+    // A command is being applied, so answering resumes only when it finishes.
     state.index = null;
     clock.endTurn();
     expect(answered).toHaveLength(3);
@@ -119,7 +119,7 @@ describe('reads that are to be linearizable', () => {
     expect(await Promise.all(reads)).toEqual(['a', 'b', 'c', 'd', 'e']);
   });
 
-  it('are not answered in the middle of a command', async () => {
+  it('are not answered while a command is half applied', async () => {
     const { queue, state } = setUp();
     const read = queue.read('x', linearizable, {});
     queue.flush();
@@ -131,7 +131,7 @@ describe('reads that are to be linearizable', () => {
     expect(await read).toBe('x at 6');
   });
 
-  it('say what they waited for when they give up, and then the question is withdrawn', async () => {
+  it('report what they waited for on timeout, and the last one cancels the read index request', async () => {
     const { clock, queue, cancelled } = setUp();
     const first = queue.read('x', linearizable, {});
     const second = queue.read('y', linearizable, { timeoutMs: 200 });
@@ -147,13 +147,13 @@ describe('reads that are to be linearizable', () => {
     expect(clock.timersSet).toBe(0);
   });
 
-  it('say so when it is the state machine that they waited for', async () => {
+  it('report on timeout that they were waiting for the state machine', async () => {
     const { clock, queue, cancelled, state } = setUp();
     const behind = queue.read('x', linearizable, {});
     queue.flush();
     queue.granted({ boot: 1, sequence: 1 }, 9);
     clock.advance(100);
-    await expect(behind).rejects.toThrow(/up to 9 have to be applied here first, and only 5 are/);
+    await expect(behind).rejects.toThrow(/must first apply entries up to 9, and has applied only up to 5/);
     state.index = null;
     const stuck = queue.read('y', linearizable, {});
     queue.flush();
@@ -161,15 +161,15 @@ describe('reads that are to be linearizable', () => {
     const local = queue.read('z', 'local', {});
     queue.flush();
     clock.advance(100);
-    await expect(stuck).rejects.toThrow(/a command that has not ended, or a snapshot/);
-    await expect(local).rejects.toThrow(/a command that has not ended, or a snapshot/);
+    await expect(stuck).rejects.toThrow(/still applying a command or restoring a snapshot/);
+    await expect(local).rejects.toThrow(/still applying a command or restoring a snapshot/);
     expect(cancelled).toEqual([]);
     state.index = 9;
     queue.look();
     expect(queue.unsettled).toBe(0);
   });
 
-  it('by the thousand, each of a turn of its own, are granted or give up without looking through the others', () => {
+  it('can be granted or aborted in 20,000 separate batches without quadratic cost', () => {
     const { queue, cancelled } = setUp(100_000);
     const stops: AbortController[] = [];
     for (let turn = 1; turn <= 20_000; turn += 1) {
@@ -179,14 +179,14 @@ describe('reads that are to be linearizable', () => {
       queue.flush();
     }
     for (let turn = 1; turn <= 10_000; turn += 1) queue.granted({ boot: 1, sequence: turn }, turn % 10);
-    // Those that wait for an entry above 5 are granted, and not answered.
+    // The reads with a read index above 5 are granted but not yet answered.
     expect(queue.unsettled).toBe(14_000);
     for (const stop of stops) stop.abort();
     expect(queue.unsettled).toBe(0);
     expect(cancelled).toHaveLength(10_000);
   });
 
-  it('in one turn give up without looking through the others', () => {
+  it('can be aborted in one batch of 50,000 without quadratic cost', () => {
     const { queue, cancelled } = setUp(100_000);
     const stops = Array.from({ length: 50_000 }, () => new AbortController());
     for (const { signal } of stops) queue.read('x', linearizable, { signal }).catch(() => {});
@@ -196,11 +196,11 @@ describe('reads that are to be linearizable', () => {
     expect(cancelled).toEqual([1]);
   });
 
-  it('may be answered by anything that has a then, and count until it has settled', async () => {
+  it('accept any thenable from query(), and stay pending until it settles', async () => {
     const { queue, state } = setUp();
     const settle: ((answer: string) => void)[] = [];
     state.query = () =>
-      // biome-ignore lint/suspicious/noThenProperty: what is tested.
+      // biome-ignore lint/suspicious/noThenProperty: the test needs a thenable.
       ({ then: (yes: (answer: string) => void) => void settle.push(yes) }) as unknown as string;
     const read = queue.read('x', linearizable, {});
     queue.flush();
@@ -211,7 +211,7 @@ describe('reads that are to be linearizable', () => {
     expect(await read).toBe('late');
   });
 
-  it('end with the node, or in time, where the state machine has not answered yet', async () => {
+  it('time out, or fail when the node stops, while query() is still pending', async () => {
     const { queue, state, clock } = setUp();
     state.query = () => new Promise(() => {}) as never;
     const [late, ended] = [
@@ -221,13 +221,15 @@ describe('reads that are to be linearizable', () => {
     queue.flush();
     queue.granted({ boot: 1, sequence: 1 }, 5);
     clock.advance(11);
-    await expect(late).rejects.toThrow(/query\(\) was called, and the promise that it gave has not settled/);
+    await expect(late).rejects.toThrow(
+      /query\(\) was called, and the promise that it returned has not settled/,
+    );
     queue.failAll(new Closed());
     await expect(ended).rejects.toBeInstanceOf(Closed);
     expect(queue.unsettled).toBe(0);
   });
 
-  it('beyond the bound are refused at once', async () => {
+  it('are refused immediately beyond the pending limit', async () => {
     const { queue } = setUp(1);
     const taken = queue.read('x', linearizable, {});
     await expect(queue.read('y', linearizable, {})).rejects.toBeInstanceOf(Overloaded);
@@ -238,7 +240,7 @@ describe('reads that are to be linearizable', () => {
     expect(await again).toBe('z at 5');
   });
 
-  it('that the state machine fails fail alone', async () => {
+  it('fail individually when query() throws', async () => {
     const { queue } = setUp();
     const [bad, good] = [queue.read('bad', linearizable, {}), queue.read('good', linearizable, {})];
     queue.flush();
@@ -248,8 +250,8 @@ describe('reads that are to be linearizable', () => {
   });
 });
 
-describe('reads by a lease', () => {
-  it('ask a question of their own, that says so', () => {
+describe('lease reads', () => {
+  it('use a separate read index request that is marked as a lease read', () => {
     const { queue, asked } = setUp();
     for (const consistency of [linearizable, 'lease', 'lease'] as const) {
       queue.read('x', consistency, {}).catch(() => {});
@@ -260,7 +262,7 @@ describe('reads by a lease', () => {
 });
 
 describe('local reads', () => {
-  it('ask nobody', async () => {
+  it('need no read index request', async () => {
     const { queue, asked, core } = setUp();
     core.boot = null;
     core.staleness = null;
@@ -270,7 +272,7 @@ describe('local reads', () => {
     expect(asked).toEqual([]);
   });
 
-  it('with a bound are refused unless that much is proven', async () => {
+  it('with maxStalenessMs are refused unless that bound is proven', async () => {
     const { queue, core } = setUp();
     const outcome = async (maxStalenessMs: number): Promise<string> => {
       const read = queue.read('x', 'local', { maxStalenessMs });
@@ -283,7 +285,7 @@ describe('local reads', () => {
     expect(await outcome(1_000_000)).toBe('KONTIKI_TOO_STALE null');
   });
 
-  it('with a bound wake a group that is silent, and are granted by its leader', async () => {
+  it('with maxStalenessMs fall back to a lease read when the group is quiescent', async () => {
     const { queue, core, asked } = setUp();
     core.rests = true;
     const read = queue.read('x', 'local', { maxStalenessMs: 39 });
@@ -295,10 +297,12 @@ describe('local reads', () => {
     expect(await read).toBe('x at 5');
   });
 
-  it('take a bound that makes sense, and no other read takes one', async () => {
+  it('require a valid maxStalenessMs, which other consistency levels refuse', async () => {
     const { queue } = setUp();
     for (const maxStalenessMs of [-1, Number.NaN, Number.POSITIVE_INFINITY]) {
-      await expect(queue.read('x', 'local', { maxStalenessMs })).rejects.toThrow(/milliseconds from 0/);
+      await expect(queue.read('x', 'local', { maxStalenessMs })).rejects.toThrow(
+        /non-negative number of milliseconds/,
+      );
     }
     await expect(queue.read('x', linearizable, { maxStalenessMs: 5 })).rejects.toThrow(/local reads only/);
   });

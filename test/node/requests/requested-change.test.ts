@@ -16,7 +16,7 @@ const configuration: Configuration = {
   learners: [member('n4'), member('n3', 'emptied')],
   retired: [],
 };
-/** What is looked at: n5 has asked to be let in. */
+/** The parts of the Raft state that `resolveChange` reads. Server n5 has asked to join. */
 const state = {
   configurations: [{ index: 5, configuration }],
   newcomers: [
@@ -25,8 +25,8 @@ const state = {
 } as unknown as RaftState;
 const resolved = (change: RequestedChange): unknown => resolveChange(change, state);
 
-describe('a change that was interrupted and is asked for again', () => {
-  it('goes on with the learner that it left behind, which asks no more', () => {
+describe('repeating an interrupted membership change', () => {
+  it('reuses the learner that it left behind, which no longer sends join requests', () => {
     expect(resolved({ add: [{ id: 'n4' }, { id: 'n5' }] })).toMatchObject({
       change: { add: [member('n4'), member('n5')] },
     });
@@ -38,7 +38,7 @@ describe('a change that was interrupted and is asked for again', () => {
     });
   });
 
-  it('may say another address, and not another incarnation', () => {
+  it('can give the learner a new address, but waits for a join request if it names another incarnation', () => {
     expect(resolved({ add: [{ id: 'n4', address: 'n4:2' }] })).toMatchObject({
       change: { add: [{ ...member('n4'), address: 'n4:2' }] },
     });
@@ -47,13 +47,13 @@ describe('a change that was interrupted and is asked for again', () => {
 
   it.each<[string, RequestedChange]>([
     ['a voter', { add: [{ id: 'n2' }] }],
-    ['a voter whose emptied self is a learner', { add: [{ id: 'n3' }] }],
-    ['a learner as learner', { add: [{ id: 'n4', role: 'learner' }] }],
-  ])('%s is a member already', (_name, change) => {
+    ['a voter whose new incarnation is a learner', { add: [{ id: 'n3' }] }],
+    ['a learner as a learner', { add: [{ id: 'n4', role: 'learner' }] }],
+  ])('refuses to add %s, because it is already a member', (_name, change) => {
     expect(resolved(change)).toMatchObject({ refused: 'already-member' });
   });
 
-  it('waits for whoever has not asked', () => {
+  it('waits for servers that have not asked to join', () => {
     expect(resolved({ add: [{ id: 'n6' }, { id: 'n4' }] })).toEqual({ missing: ['n6'] });
   });
 });

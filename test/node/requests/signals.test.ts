@@ -13,11 +13,11 @@ afterEach(async () => {
 
 const alone = { bootstrap: { members: [{ id: 'a', address: 'a' }] } };
 
-describe('a signal', () => {
-  it('that is none is refused before anything is begun, whatever the call', async () => {
+describe('the signal option', () => {
+  it('is refused by every method, before any work starts, if it is not an AbortSignal', async () => {
     const node = await cluster.open({ id: 'a', ...alone });
     await node.waitForLeader();
-    // biome-ignore lint/suspicious/noExplicitAny: what a program without types may hand over.
+    // biome-ignore lint/suspicious/noExplicitAny: untyped JavaScript callers can pass anything.
     const options = { signal: new AbortController() as any, timeoutMs: 1 };
     for (const call of [
       node.propose(1, options),
@@ -35,7 +35,7 @@ describe('a signal', () => {
     expect(node.metrics().raft_requests_pending).toBe(0);
   });
 
-  it('has one listener, however many calls share it, and none once they are done', async () => {
+  it('adds one listener however many calls share the signal, and removes it once they finish', async () => {
     const node = await cluster.open({ id: 'a', ...alone });
     await node.waitForLeader();
     const { signal } = new AbortController();
@@ -45,7 +45,7 @@ describe('a signal', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('ends all the calls that wait for it', async () => {
+  it('aborts all calls that share the signal', async () => {
     const node = await cluster.open({ id: 'a' });
     const controller = new AbortController();
     const calls = Array.from({ length: 12 }, () => node.waitForLeader({ signal: controller.signal }));
@@ -58,7 +58,7 @@ describe('a signal', () => {
   });
 });
 
-it('many may wait for a leader, and Node says nothing of a leak', async () => {
+it('many concurrent waitForLeader calls cause no listener leak warning', async () => {
   const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const node = await cluster.open({
     id: 'a',

@@ -3,7 +3,7 @@ import { whyNoLeader } from '../../../src/node/requests/why-no-leader.ts';
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
 import { initialState } from '../../../src/raft/start.ts';
 
-it('tells to empty a storage only once no founding can be under way any more', () => {
+it('whyNoLeader advises emptying the storage only once a bootstrap can no longer be in progress', () => {
   const state = initialState(
     {
       self: { id: 'n2', incarnation: '00000000000000a2', boot: 1 },
@@ -25,8 +25,8 @@ it('tells to empty a storage only once no founding can be under way any more', (
   );
   const after = (invitedForMs: number): string =>
     whyNoLeader(state, { waiting: null, answer: null, otherGroup: null, founder: null, invitedForMs });
-  expect(after(20_000)).toMatch(/has not let it in yet$/);
+  expect(after(20_000)).toMatch(/has not admitted it yet$/);
   expect(after(40_000)).toMatch(
-    /has not let it in yet\. If there is no such cluster any more, empty the storage/,
+    /has not admitted it yet\. If that cluster no longer exists, empty the storage/,
   );
 });

@@ -6,7 +6,7 @@ afterEach(() => nodes.close());
 
 const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
 
-it('a proposal that waits in vain for a cluster to be founded says for whom', async () => {
+it('a proposal that times out before the cluster is bootstrapped names the replicas that it waited for', async () => {
   const founder = await nodes.open({ id: 'n1', bootstrap: { members } });
   await expect(founder.propose(1, { whenNoLeader: 'wait', timeoutMs: 100 })).rejects.toThrow(
     'the command was not proposed: not finished within 100 ms; ' +
@@ -15,20 +15,20 @@ it('a proposal that waits in vain for a cluster to be founded says for whom', as
   await founder.close();
   const other = await nodes.open({ id: 'n2', bootstrap: { members } });
   await expect(other.propose(1, { whenNoLeader: 'wait', timeoutMs: 100 })).rejects.toThrow(
-    /nobody has let this replica in yet; a new cluster is founded by n1 at n1$/,
+    /no cluster has admitted this replica yet; a new cluster would be bootstrapped by n1 at n1$/,
   );
 });
 
-it('a replica that was not let in yet says what it was answered', async () => {
+it('a replica that has not been admitted yet reports the answer to its join request', async () => {
   await nodes.found(['n1']);
   const newcomer = await nodes.open({ id: 'n2', join: { seeds: [{ id: 'n1', address: 'n1' }] } });
   await next(newcomer, 'joining');
   expect(newcomer.status().notReady).toBe(
-    'no leader is known: n1 answered that it lets this replica in once an operator says so, by changeMembership',
+    'no leader is known: n1 answered that it will admit this replica once an operator calls changeMembership',
   );
 });
 
-it('a proposal that no majority confirms says who is missing', async () => {
+it('a proposal that times out without a quorum names the missing replicas', async () => {
   const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({
     raft: { electionTimeoutMinMs: 150, electionTimeoutMaxMs: 300 },
   }));
