@@ -16,7 +16,7 @@ import { HostWorld, type Node } from './world.ts';
 
 const memberOf = (id: string) => ({ id, address: id });
 
-/** Files of a folder, to another machine. */
+/** Copies a folder from one simulated machine to another. */
 function carry(world: HostWorld, folder: string, [from, to]: readonly [string, string]): void {
   if (from === to) return;
   world.machine(to).kill();
@@ -41,18 +41,20 @@ const hostsOf = (world: HostWorld, ids: readonly string[]): Promise<RaftHost[]> 
 const closeAll = (world: HostWorld, hosts: readonly RaftHost[]): Promise<unknown> =>
   world.ends(Promise.all(hosts.map((host) => host.close())));
 
-/** As after a restart: the options that were given first, which the log makes void. */
+/**
+ * Reopens a group with its original bootstrap options, as after a restart. The existing log overrides them.
+ */
 async function reopen(world: HostWorld, group: string, hosts: readonly RaftHost[]): Promise<Node[]> {
   return world.found(group, hosts);
 }
 
 const leaderOf = (nodes: readonly Node[]): Node => {
   const leader = nodes.find((node) => node.status().role === 'leader');
-  if (leader === undefined) throw new Error('nobody leads');
+  if (leader === undefined) throw new Error('no node is the leader');
   return leader;
 };
 
-it('one group goes back to its backup, and the others go on as they were', async () => {
+it('one group can be restored from its backup without affecting the other groups', async () => {
   const world = new HostWorld();
   const ids = ['n1', 'n2', 'n3'];
   const hosts = await hostsOf(world, ids);
@@ -85,7 +87,7 @@ it('one group goes back to its backup, and the others go on as they were', async
     carry(world, made, ['n1', id]);
     const doors = world.machine(id).doors();
     const refused = adoptGroup({ made, into: '/data', doors });
-    await expect(world.ends(refused)).rejects.toThrow('/data holds group orders already');
+    await expect(world.ends(refused)).rejects.toThrow('/data already holds group orders');
     const adopted = await world.ends(adoptGroup({ made, into: '/data', replace: true, doors }));
     expect(adopted).toEqual({ group: 'orders', id, clusterId: restored.clusterId, hasReplaced: true });
     expect(
@@ -118,7 +120,7 @@ it('one group goes back to its backup, and the others go on as they were', async
   await closeAll(world, again);
 });
 
-it('a group whose majority is lost goes on elsewhere, and the others of its last process notice nothing', async () => {
+it('a group that lost its majority can be recovered onto other hosts without affecting the other groups of the survivor', async () => {
   const world = new HostWorld();
   const hosts = await hostsOf(world, ['n1', 'n2', 'n3', 'n4', 'n5']);
   const [n1, n2, n3, n4, n5] = hosts as [RaftHost, RaftHost, RaftHost, RaftHost, RaftHost];
@@ -166,7 +168,7 @@ it('a group whose majority is lost goes on elsewhere, and the others of its last
   await closeAll(world, [...again, n3]);
 });
 
-it('a machine that stops meanwhile has the group as it was, or as it is to be, and can say it again', async () => {
+it('a crash during adoptGroup leaves either the old or the new group, and the call can be repeated', async () => {
   const members = [memberOf('n1')];
   const seen = new Map<boolean, number>();
   for (let [events, isOver] = [0, false]; !isOver; events += 9) {

@@ -18,7 +18,9 @@ const group = (members = alone) => ({
   raft: { electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600, heartbeatIntervalMs: 50 },
 });
 
-/** Two, each of which is the only member of its `default`. */
+/**
+ * Opens two hosts, each the only member of its own `default` group, so that they have different cluster ids.
+ */
 async function hostsOfTwoClusters() {
   const members = (await freePorts(2)).map((port, at) => ({
     id: `n${at + 1}`,
@@ -36,7 +38,7 @@ async function hostsOfTwoClusters() {
   return { members, hosts };
 }
 
-it('hosts of different clusters refuse each other, whatever the group', async () => {
+it('hosts of different clusters refuse each other in every group', async () => {
   const { members, hosts } = await hostsOfTwoClusters();
   const events: TransportEvent[] = [];
   for (const host of hosts) host.on('transport', (event) => events.push(event));
@@ -45,8 +47,8 @@ it('hosts of different clusters refuse each other, whatever the group', async ()
   expect(first).toMatchObject({ reason: 'other-cluster' });
 });
 
-// So it is, too, where `default` was restored from a backup, and one disk was replaced after that.
-it('hosts that have left the clusters in which they began serve a group together, and its clients', async () => {
+// The same situation arises if `default` was restored from a backup and one disk was replaced afterwards.
+it('hosts that removed their original `default` groups can share a group and serve its clients', async () => {
   const { members, hosts } = await hostsOfTwoClusters();
   for (const host of hosts) await host.remove('default');
   for (const name of ['users', 'default']) {
@@ -61,7 +63,7 @@ it('hosts that have left the clusters in which they began serve a group together
   }
 });
 
-describe('a folder that single nodes and hosts use in turn', () => {
+describe('a directory used alternately by standalone nodes and hosts', () => {
   async function folder() {
     const directory = await mkdtemp(join(tmpdir(), 'kontiki-host-'));
     onTestFinished(() => rm(directory, { recursive: true }));
@@ -72,7 +74,7 @@ describe('a folder that single nodes and hosts use in turn', () => {
     });
   }
 
-  it('keeps the log of a node whose name the next life of a group would get', async () => {
+  it("keeps a standalone node's log whose name a re-created group would otherwise get", async () => {
     const place = await folder();
     const node = await RaftNode.open({ ...place(), ...group(), group: 'o.2' });
     await node.propose(7);
@@ -86,7 +88,7 @@ describe('a folder that single nodes and hosts use in turn', () => {
     expect(await (await host.open('o.2', group())).read('total')).toBe(7);
   });
 
-  it('gives the next life of a group no log that another group has open, and is not founded in yet', async () => {
+  it('does not give a re-created group the log of another group that is open but not yet bootstrapped', async () => {
     const place = await folder();
     const host = await RaftHost.open(place());
     onTestFinished(() => host.close());
@@ -103,7 +105,7 @@ describe('a folder that single nodes and hosts use in turn', () => {
     expect(await (await again.open('o.2', group())).read('total')).toBe(7);
   });
 
-  it('gives a node back the group that it began, after a host has served it beside another', async () => {
+  it('lets a standalone node reopen its original group after a host has served it, but not a group that the host added', async () => {
     const place = await folder();
     const first = await RaftNode.open({ ...place(), ...group(), group: 'users' });
     await first.propose(3);
@@ -119,7 +121,7 @@ describe('a folder that single nodes and hosts use in turn', () => {
     );
   });
 
-  it('takes the cluster of its `default` at the next start, if the host ended in the midst of that', async () => {
+  it('adopts the cluster id of `default` at the next start if the host crashed while adopting it', async () => {
     const place = await folder();
     const { storage } = place();
     const asked: string[] = [];
@@ -152,22 +154,25 @@ describe('a folder that single nodes and hosts use in turn', () => {
     ['default', 1, true],
     ['default', 2, false],
     ['users', 1, false],
-  ])('gives a node the group %s in its life %i: %s', async (name, lives, isGiven) => {
-    const place = await folder();
-    const host = await RaftHost.open(place());
-    for (let life = 1; life <= lives; life += 1) {
-      if (life > 1) await host.remove(name);
-      await (await host.open(name, group())).propose(7);
-    }
-    await host.close();
-    const opening = RaftNode.open({ ...place(), ...group(), group: name });
-    if (isGiven) {
-      const node = await opening;
-      expect(await node.read('total')).toBe(7);
-      await node.close();
-    } else await expect(opening).rejects.toThrow(/Open it with `RaftHost`/);
-    const again = await RaftHost.open(place());
-    onTestFinished(() => again.close());
-    expect(await (await again.open(name, group())).read('total')).toBe(7);
-  });
+  ])(
+    'lets a standalone node open the group %s after the host created it %i time(s): %s',
+    async (name, lives, isGiven) => {
+      const place = await folder();
+      const host = await RaftHost.open(place());
+      for (let life = 1; life <= lives; life += 1) {
+        if (life > 1) await host.remove(name);
+        await (await host.open(name, group())).propose(7);
+      }
+      await host.close();
+      const opening = RaftNode.open({ ...place(), ...group(), group: name });
+      if (isGiven) {
+        const node = await opening;
+        expect(await node.read('total')).toBe(7);
+        await node.close();
+      } else await expect(opening).rejects.toThrow(/Open it with `RaftHost`/);
+      const again = await RaftHost.open(place());
+      onTestFinished(() => again.close());
+      expect(await (await again.open(name, group())).read('total')).toBe(7);
+    },
+  );
 });

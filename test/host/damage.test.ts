@@ -15,7 +15,9 @@ interface Groups {
   readonly users: readonly Node[];
 }
 
-/** Both hold a command that is found on the disk by its bytes: as a big number of msgpack. */
+/**
+ * Starts two groups and commits commands whose large msgpack numbers can be located on disk by their bytes.
+ */
 async function twoGroups(): Promise<Groups> {
   const world = new HostWorld();
   const hosts: RaftHost[] = [];
@@ -47,9 +49,9 @@ const command = (amount: number): Buffer => {
   return bytes;
 };
 
-it('a block that cannot be read ends the use of one log, which is repaired; the others notice nothing', async () => {
+it('a corrupt block causes only its own log to be reopened and repaired, without affecting other groups', async () => {
   const { world, hosts, orders, users } = await twoGroups();
-  // A scrub of the whole log comes upon it.
+  // A scrub of the log finds the corruption.
   const found: unknown[] = [];
   orders[1]?.on('damage-repaired', (event) => found.push(event));
   expect(damage(world, 'n2', SEGMENT, command(1_000_001))).toBe(1);
@@ -61,24 +63,24 @@ it('a block that cannot be read ends the use of one log, which is repaired; the 
   expect(hosts[1]?.nodes.size).toBe(2);
 });
 
-it('a block that cannot be read once is no loss', async () => {
+it('a read error that occurs only once is not treated as damage', async () => {
   const { world, hosts, orders, users } = await twoGroups();
   const nodes = [orders[1], users[1]];
   const found: unknown[] = [];
   for (const node of nodes) node?.on('damage-found', (event) => found.push(event));
-  // Each time a scrub meets it, in one log after the other.
+  // Each scrub hits one read error, in one log after another.
   for (let scrubs = 0; scrubs < 3; scrubs += 1) {
     world.machine('n2').device.failNext('read', 1);
     await world.passes(25_000);
   }
   expect(nodes.map((node) => node?.status().boot)).not.toContain(1);
   expect(found).toEqual([]);
-  // Also the list of groups is as it was.
+  // The group registry is intact too.
   const fresh = await world.found('fresh', hosts);
   expect(await world.ends(fresh[0]?.propose(1) ?? Promise.reject())).toBe(1);
 });
 
-it('a group whose vote is lost comes back as another server, and the others as who they were', async () => {
+it('a group that lost its hard state rejoins as a new server, while other groups keep their identity', async () => {
   const { world, orders, users } = await twoGroups();
   const machine = world.machine('n2');
   machine.kill();
@@ -95,17 +97,17 @@ it('a group whose vote is lost comes back as another server, and the others as w
   expect(aside).toMatchObject([{ directory: 'the log orders of the same storage' }]);
   expect(again.status().incarnation).not.toBe(orders[1]?.status().incarnation);
   expect(other.status().incarnation).toBe(users[1]?.status().incarnation);
-  // And a group that is new there is nobody's victim.
+  // A group that is new on this host is not affected either.
   const hosts = [host];
   const fresh = await world.found('fresh', hosts);
   expect(await world.ends(fresh[0]?.propose(1) ?? Promise.reject())).toBe(1);
 });
 
-it('the list of groups outlives what is lost of its log, also before the process was ever started anew', async () => {
+it('the group registry survives corruption of its log, even before the first restart of the process', async () => {
   const { world, users } = await twoGroups();
   const machine = world.machine('n2');
   machine.kill();
-  // The first of its notes.
+  // Corrupt the registry's first entry.
   expect(damage(world, 'n2', SEGMENT, Buffer.from('"log":"orders"'))).toBe(1);
   const host = await world.host('n2');
   const again: Node = await world.ends(host.open('users', options()));
@@ -113,9 +115,9 @@ it('the list of groups outlives what is lost of its log, also before the process
   expect(again.status().incarnation).toBe(users[1]?.status().incarnation);
 });
 
-it('the list of groups is whole again once a scrub has found it damaged', async () => {
+it('the group registry is repaired once a scrub has found it damaged', async () => {
   const { world, users } = await twoGroups();
-  // The last of its notes, after which nothing tells that there was one.
+  // Corrupt the registry's last entry, whose loss no later entry would reveal.
   expect(damage(world, 'n2', SEGMENT, Buffer.from('"log":"users"'))).toBe(1);
   await world.passes(25_000);
   world.machine('n2').kill();

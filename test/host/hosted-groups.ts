@@ -3,11 +3,11 @@ import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
 import type { HostWorld, Node, Options } from './world.ts';
 
-/** What was asked of one group, and what is known of it. */
+/** Tracks the proposals to one group, and checks reads against them. */
 class Account {
-  /** Of everything that was acknowledged. */
+  /** The sum of all acknowledged proposals. */
   acknowledged = 0;
-  /** Of everything that may have been done. */
+  /** The sum of all proposals that may have been applied. */
   possible = 0;
   readonly wrong: string[] = [];
 
@@ -37,7 +37,7 @@ class Account {
   }
 }
 
-/** Some groups on each of some hosts, all of which may be gone and come back at any time. */
+/** Runs several groups on several hosts, any of which may be killed and restarted at any time. */
 export class HostedGroups {
   readonly world: HostWorld;
   readonly ids: readonly string[];
@@ -66,13 +66,13 @@ export class HostedGroups {
         this.#hosts.set(id, host);
         for (const group of this.#options.keys()) this.open(id, group);
       })
-      // Its disk failed just then.
+      // The disk failed while the host was opening.
       .catch(() => {
         if (this.#starts.get(id) === start) this.kill(id, { power: false })();
       });
   }
 
-  /** @returns what starts it again, unless somebody did. */
+  /** @returns A function that restarts the host, unless it has been started or killed again since. */
   kill(id: string, how: { readonly power: boolean }): () => void {
     const start = (this.#starts.get(id) ?? 0) + 1;
     this.#starts.set(id, start);
@@ -92,7 +92,7 @@ export class HostedGroups {
       (node) => {
         if (this.#hosts.get(id) === host) this.#nodes.set(`${group} ${id}`, node);
       },
-      // It is being opened or closed, or its disk failed just then.
+      // Retry later, because the group is being opened or closed, or the disk has just failed.
       () => {
         const again = (): void => {
           if (this.#hosts.get(id) === host && !this.#nodes.has(`${group} ${id}`)) this.open(id, group);
@@ -111,7 +111,7 @@ export class HostedGroups {
     return this.ids.flatMap((id) => this.#nodes.get(`${group} ${id}`) ?? []);
   }
 
-  /** At some replica of some group. */
+  /** Sends a random proposal or read to a random replica of a random group. */
   ask(random: SimulatedRandom): void {
     const group = [...this.accounts.keys()][random.integer(0, this.accounts.size)] ?? '';
     const nodes = this.nodesOf(group);
@@ -122,7 +122,7 @@ export class HostedGroups {
     else account?.read(node, random.chance(500) ? 'lease' : 'linearizable');
   }
 
-  /** One leader, whom all follow. */
+  /** Whether all replicas of the group are ready and follow the same leader. */
   isWell(group: string): boolean {
     const all = this.nodesOf(group).map((node) => node.status());
     const leaders = all.filter(({ role }) => role === 'leader');

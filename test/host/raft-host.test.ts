@@ -11,14 +11,14 @@ async function three(world: HostWorld): Promise<RaftHost[]> {
 
 const leaderOf = (nodes: readonly Node[]): Node => {
   const leader = nodes.find((node) => node.status().role === 'leader');
-  if (leader === undefined) throw new Error('nobody leads');
+  if (leader === undefined) throw new Error('no node is the leader');
   return leader;
 };
 const bootstrap = { members: ids.map((id) => ({ id, address: id })) };
 const options = (): Options => ({ stateMachine: new Total(), bootstrap });
 
-describe('several groups of three processes', () => {
-  it('have clusters, leaders and logs of their own', async () => {
+describe('several groups on three hosts', () => {
+  it('each have their own cluster id, leader and log', async () => {
     const world = new HostWorld();
     const hosts = await three(world);
     const [orders, users] = [await world.found('orders', hosts), await world.found('users', hosts)];
@@ -37,7 +37,7 @@ describe('several groups of three processes', () => {
     await world.ends(Promise.all(hosts.map((host) => host.close())));
   });
 
-  it('are opened and closed one by one, and find their logs again as later boots', async () => {
+  it('can be closed and reopened individually, keeping their logs and getting a higher boot number', async () => {
     const world = new HostWorld();
     const hosts = await three(world);
     const [orders, users] = [await world.found('orders', hosts), await world.found('users', hosts)];
@@ -52,13 +52,13 @@ describe('several groups of three processes', () => {
     expect(again.status().boot).toBe((before?.boot ?? 0) + 1);
     expect(again.status().incarnation).toBe(before?.incarnation);
     expect(await world.ends(again.read('total'))).toBe(11);
-    // Nobody there noticed.
+    // The other group held no new election.
     expect(users.map((node) => node.status().term)).toEqual([2, 2, 2]);
-    await expect(host.open('orders', options())).rejects.toThrow(/orders is open already/);
+    await expect(host.open('orders', options())).rejects.toThrow(/orders is already open/);
     await world.ends(Promise.all(hosts.map((one) => one.close())));
   });
 
-  it('are all there after a crash', async () => {
+  it('all survive a power loss on every host', async () => {
     const world = new HostWorld();
     const hosts = await three(world);
     const groups = ['a', 'b', 'c', 'd'];
@@ -77,7 +77,7 @@ describe('several groups of three processes', () => {
     }
   });
 
-  it('take back a process that lost its disk, each by itself', async () => {
+  it('each readmit a host that lost its disk', async () => {
     const world = new HostWorld();
     const hosts = await three(world);
     const groups = [await world.found('orders', hosts), await world.found('users', hosts)];
@@ -95,7 +95,7 @@ describe('several groups of three processes', () => {
     }
   });
 
-  it('go on after a write failed, all of them as later boots', async () => {
+  it('all continue with a higher boot number after a failed write', async () => {
     const world = new HostWorld();
     const hosts = await three(world);
     const groups = [await world.found('orders', hosts), await world.found('users', hosts)];
@@ -107,7 +107,7 @@ describe('several groups of three processes', () => {
     expect(await world.ends(groups[0]?.[1]?.read('total') ?? Promise.reject())).toBe(6);
   });
 
-  it('may have other members each, and change them', async () => {
+  it('can have different members and change them independently', async () => {
     const world = new HostWorld();
     const [n1, n2, n3, n4] = [...(await three(world)), await world.host('n4')];
     const orders = await world.found('orders', [n1, n2, n3] as RaftHost[]);
@@ -127,7 +127,7 @@ describe('several groups of three processes', () => {
   });
 });
 
-it('a removed group leaves nothing, and comes back as another server', async () => {
+it('a group that was removed from a host leaves no data there, and can rejoin as a new server', async () => {
   const world = new HostWorld();
   const hosts = await three(world);
   const [orders] = [await world.found('orders', hosts), await world.found('users', hosts)];
@@ -144,7 +144,7 @@ it('a removed group leaves nothing, and comes back as another server', async () 
   expect(await world.ends(again.read('total'))).toBe(5);
 });
 
-it('a host that is closed while a group is being opened leaves nothing that runs', async () => {
+it('closing a host while a group is being opened leaves nothing running', async () => {
   for (let afterMs = 0; afterMs < 6; afterMs += 0.2) {
     const world = new HostWorld();
     const host = await world.host('n1');
@@ -159,7 +159,7 @@ it('a host that is closed while a group is being opened leaves nothing that runs
   }
 });
 
-it('a host whose disk hangs closes as soon as a node by itself does', async () => {
+it('a host whose disk hangs closes within about the same time as a standalone node', async () => {
   const world = new HostWorld();
   const hosts = await three(world);
   const [orders] = [await world.found('orders', hosts), await world.found('users', hosts)];

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { runs } from '../runs.ts';
 import { somethingHappens } from './what-happens.ts';
 
-describe('groups of several hosts, whatever happens to those', () => {
+describe('groups on several hosts under random faults', () => {
   it.each(Array.from({ length: runs(3) }, (_, at) => at + 1))(
-    'agree, and fall silent (seed %i)',
+    'stay consistent and become quiescent afterwards (seed %i)',
     async (seed) => {
       const groups = await somethingHappens(seed, 6);
       const { world, ids, accounts } = groups;
-      // Whatever was asked has ended.
+      // Let all pending requests finish.
       await world.passes(5000);
       for (const [group, account] of accounts) {
         const nodes = groups.nodesOf(group);
@@ -29,7 +29,7 @@ describe('groups of several hosts, whatever happens to those', () => {
       const [terms, { sent }] = [termsOf(), world.network.stats()];
       await world.passes(10_000);
       expect(termsOf()).toEqual(terms);
-      // Each tells each other ten or, if a group is as quick, twenty times a second.
+      // Each host sends every other host 10 heartbeats per second, or 20 if a group has the shorter interval.
       const perSecond = (world.network.stats().sent - sent) / 10;
       expect(perSecond).toBeLessThanOrEqual(ids.length * (ids.length - 1) * 20);
     },

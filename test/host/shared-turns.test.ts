@@ -10,8 +10,8 @@ const clockOf = (turns: (() => void)[]) =>
     endOfTurn: (callback) => turns.push(callback),
   });
 
-describe('what several groups do at the end of a turn', () => {
-  it('is done in one, in order, and what that asks for in the next', () => {
+describe('the end-of-turn callbacks of several groups', () => {
+  it('run in order in one event-loop turn, and callbacks that they schedule run in the next', () => {
     const turns: (() => void)[] = [];
     const done: string[] = [];
     const clock = clockOf(turns);
@@ -28,7 +28,7 @@ describe('what several groups do at the end of a turn', () => {
     expect(done).toEqual(['a', 'b', 'c']);
   });
 
-  it('is done although one of them fails', () => {
+  it('still run if an earlier one throws', () => {
     const turns: (() => void)[] = [];
     const done: string[] = [];
     const clock = clockOf(turns);

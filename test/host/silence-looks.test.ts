@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import { encodeWord } from '../../src/host/host-word.ts';
 import { Silence } from '../../src/host/silence.ts';
 
-/** Two groups that rest under the host `leader`, and bear its silence for 5 and for 20 ticks. */
+/**
+ * Sets up two quiescent groups that follow the host `leader`, and that tolerate missing heartbeats for 5 and
+ * 20 ticks.
+ */
 function resting() {
   let onTimer = () => {};
   const clock = { setTimer: (_ms: number, callback: () => void) => (onTimer = callback) };
@@ -51,7 +54,7 @@ function resting() {
   return { ...groups, ticks };
 }
 
-it('a group at rest is not looked at until it stirs', () => {
+it('a quiescent group is not checked until it signals activity', () => {
   const { hasty, patient, ticks } = resting();
   ticks(100);
   expect([hasty.looks, patient.looks]).toEqual([0, 0]);
@@ -60,11 +63,11 @@ it('a group at rest is not looked at until it stirs', () => {
   expect([hasty.looks > 0, patient.looks]).toEqual([true, 0]);
 });
 
-it('a group at rest wakes with the first word that does not list it', () => {
+it('a quiescent group wakes at the first host heartbeat that does not list it', () => {
   expect(resting().ticks(1, ['hasty'])).toEqual([true, false]);
 });
 
-it('each group at rest wakes just when its own patience with a silent host is over', () => {
+it('each quiescent group wakes exactly when its own timeout for missing host heartbeats expires', () => {
   const { ticks } = resting();
   expect(ticks(4, null)).toEqual([true, true]);
   expect(ticks(1, null)).toEqual([false, true]);

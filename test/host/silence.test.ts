@@ -5,11 +5,14 @@ import { HostWorld, type Node } from './world.ts';
 
 const leaderOf = (nodes: readonly Node[]): Node => {
   const leader = nodes.find((node) => node.status().role === 'leader');
-  if (leader === undefined) throw new Error('nobody leads');
+  if (leader === undefined) throw new Error('no node is the leader');
   return leader;
 };
 
-/** Three processes with these groups, and what they send within one second. */
+/**
+ * Starts three hosts with these groups. `sentInASecond` counts the messages that they send in the next
+ * second.
+ */
 async function world(groups: readonly string[]) {
   const made = new HostWorld();
   const hosts: RaftHost[] = [await made.host('n1'), await made.host('n2'), await made.host('n3')];
@@ -27,13 +30,13 @@ async function world(groups: readonly string[]) {
   return { world: made, hosts, of, sentInASecond };
 }
 
-describe('groups of three processes that are idle', () => {
-  it('cost no more messages together than one of them would, and keep their leaders', async () => {
+describe('idle groups on three hosts', () => {
+  it('together send no more messages than one active group would, and keep their leaders', async () => {
     const { world: made, hosts, of, sentInASecond } = await world(['a', 'b', 'c', 'd', 'e', 'f']);
     await made.ends(leaderOf(of('a')).propose(1));
     const terms = of('a').map((node) => node.status().term);
     await made.passes(5000);
-    // One word each way between each two processes, ten times a second.
+    // One host heartbeat in each direction between every two hosts, ten times per second.
     expect(await sentInASecond()).toBeLessThanOrEqual(60);
     await made.passes(60_000);
     expect(of('a').map((node) => node.status().term)).toEqual(terms);
@@ -42,7 +45,7 @@ describe('groups of three processes that are idle', () => {
     await made.ends(Promise.all(hosts.map((host) => host.close())));
   });
 
-  it('take proposals and reads on every replica at once, and fall silent again', async () => {
+  it('serve proposals and reads without delay, and then become quiescent again', async () => {
     const { world: made, of, sentInASecond } = await world(['a', 'b']);
     await made.passes(5000);
     const nodes = of('a');
@@ -63,7 +66,7 @@ describe('groups of three processes that are idle', () => {
     expect(leaderOf(nodes).status().term).toBe(2);
   });
 
-  it('have another leader as soon as ever when its process is gone', async () => {
+  it('elect a new leader within the usual time when the host of the leader dies', async () => {
     const { world: made, of } = await world(['a', 'b', 'c']);
     await made.passes(5000);
     const at = made.nowMs;
@@ -75,7 +78,7 @@ describe('groups of three processes that are idle', () => {
     for (const group of ['a', 'b', 'c']) expect(await made.ends(leaderOf(left(group)).propose(1))).toBe(1);
   });
 
-  it('have another leader when only its replica is gone', async () => {
+  it('elect a new leader when the replica of the leader is removed from its running host', async () => {
     const { world: made, hosts, of } = await world(['a', 'b']);
     await made.passes(5000);
     await made.ends((hosts[0] as RaftHost).remove('a'));
@@ -87,7 +90,7 @@ describe('groups of three processes that are idle', () => {
     expect(leaderOf(of('b')).id).toBe('n1');
   });
 
-  it('notice a leader that is cut off, and it notices that it is', async () => {
+  it('elect a new leader when the old one is partitioned, and the old one steps down', async () => {
     const { world: made, of } = await world(['a']);
     await made.passes(5000);
     const links = ['n2', 'n3'].flatMap((other) => [
@@ -103,7 +106,7 @@ describe('groups of three processes that are idle', () => {
     await made.until(() => of('a')[0]?.status().role !== 'leader');
   });
 
-  it('keep their leader while a follower is away, and take it back', async () => {
+  it('keep their leader while a follower is paused, and the follower catches up afterwards', async () => {
     const { world: made, of, sentInASecond } = await world(['a', 'b']);
     await made.passes(5000);
     const resume = made.machine('n3').pause();
@@ -118,10 +121,10 @@ describe('groups of three processes that are idle', () => {
     expect(of('a').map((node) => node.status().term)).toEqual([2, 2, 2]);
   });
 
-  it('are not taken for gone by whoever asks to be let in', async () => {
+  it('do not let a newcomer replace a quiescent member that is still alive', async () => {
     const { world: made, of } = await world(['a']);
     await made.passes(5000);
-    // An emptied double of a living member: another disk, the same name.
+    // Start an empty duplicate of a live member, with the same id on another disk.
     const double = await made.host('n4', { id: 'n3' });
     const asked = double.open<number, number, string, number>('a', {
       stateMachine: new Total(),
@@ -139,7 +142,7 @@ describe('groups of three processes that are idle', () => {
     await made.ends(asked.catch(() => null));
   });
 
-  it('hand leadership over, and change their members, out of their sleep', async () => {
+  it('wake up to transfer leadership and to change their membership', async () => {
     const { world: made, of } = await world(['a']);
     await made.passes(5000);
     await made.ends(leaderOf(of('a')).transferLeadership('n2'));
@@ -153,7 +156,7 @@ describe('groups of three processes that are idle', () => {
     ).toEqual(['n1', 'n2']);
   });
 
-  it('answer a read whose question was lost', async () => {
+  it('answer a read whose ReadIndex request was lost', async () => {
     const { world: made, of } = await world(['a']);
     await made.passes(5000);
     const mend = made.network.cut([{ from: 'n3', to: 'n1' }]);
@@ -165,7 +168,7 @@ describe('groups of three processes that are idle', () => {
     expect(made.nowMs - beganAt).toBeLessThan(400);
   });
 
-  it('are ready, and fresh, all the time that they wake', async () => {
+  it('stay ready and serve fresh local reads throughout waking up', async () => {
     const { world: made, of } = await world(['a']);
     await made.passes(60_000);
     await made.ends(leaderOf(of('a')).propose(5));
@@ -178,7 +181,7 @@ describe('groups of three processes that are idle', () => {
     }
   });
 
-  it('fall silent although one of the processes lost its disk', async () => {
+  it('become quiescent again after a host has lost its disk', async () => {
     const { world: made, of, sentInASecond } = await world(['a']);
     await made.passes(30_000);
     const machine = made.machine('n3');

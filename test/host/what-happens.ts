@@ -10,7 +10,11 @@ const raft: readonly Partial<Options>[] = [
   { raft: { preVote: false } },
 ];
 
-/** Begins something bad. @returns what ends it. */
+/**
+ * Injects one random fault.
+ *
+ * @returns A function that ends the fault.
+ */
 function trouble(groups: HostedGroups, random: SimulatedRandom): () => void {
   const { world, ids } = groups;
   const id = ids[random.integer(0, ids.length)] ?? '';
@@ -53,7 +57,10 @@ function trouble(groups: HostedGroups, random: SimulatedRandom): () => void {
   }
 }
 
-/** Much happens to some groups on some hosts, and in the end all is well again. */
+/**
+ * Runs groups on several hosts under random faults and requests, then ends all faults and waits until every
+ * group is healthy.
+ */
 export async function somethingHappens(seed: number, steps: number): Promise<HostedGroups> {
   const world = new HostWorld(seed);
   const random = world.simulation.random.stream('what happens');

@@ -23,7 +23,7 @@ async function first(): Promise<Release | null> {
   return Object.assign({}, ...(await Promise.all(paths.map((path) => import(path)))));
 }
 
-it('a host takes the place of a node of the first release, which takes it back', async (context) => {
+it('a host can take over the directory of a standalone node of the first release, which can then take it back', async (context) => {
   const release = await first();
   if (release === null) return context.skip(noHistory);
   const root = await mkdtemp(join(tmpdir(), 'kontiki-host-'));
@@ -55,7 +55,7 @@ it('a host takes the place of a node of the first release, which takes it back',
   host.on('transport', (event) => event.kind !== 'connected' && refused.push(event));
   const node: Node = await host.open('default', group());
   expect(node.status()).toMatchObject({ incarnation, clusterId, boot: 2 });
-  // Another group beside it is none of their business.
+  // Another group on the same host does not affect the standalone nodes.
   const alone = { ...group(), bootstrap: { members: members.slice(0, 1) } };
   const other: Node = await host.open('other', alone);
   await other.waitForLeader();
@@ -76,7 +76,7 @@ it('a host takes the place of a node of the first release, which takes it back',
   await Promise.all([back, ...others].map((one) => one.close()));
 });
 
-it('a storage that opens each log once serves groups too', async () => {
+it('a host also works with a storage that can open each log only once per instance', async () => {
   const host = await present.RaftHost.open({
     id: 'n1',
     storage: new OwnStorage(),
@@ -95,7 +95,7 @@ it('a storage that opens each log once serves groups too', async () => {
   const again: Node = await host.open('a', options());
   await again.waitForLeader();
   expect(await again.read('total')).toBe(5);
-  // They had to begin anew together.
+  // Reopening one group forced both groups onto a new storage instance.
   await eventually(() => (b?.status().boot === 2 && b.status().role === 'leader' ? true : undefined));
   expect(await b?.propose(1)).toBe(8);
   await host.close();

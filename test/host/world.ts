@@ -16,10 +16,10 @@ import { Total } from '../node/nodes.ts';
 export type Node = RaftNode<number, number, string, number>;
 export type Options = GroupOptions<number, number, string, number>;
 
-/** A minute of the world. */
+/** One minute of simulated time. */
 const PATIENCE_US = 60_000_000;
 
-/** Hosts in virtual time, one on each machine, with production storage on simulated disks. */
+/** Runs hosts in virtual time, one per simulated machine, with the production storage on simulated disks. */
 export class HostWorld {
   readonly simulation: Simulation;
   readonly network: SimulatedNetwork;
@@ -45,12 +45,15 @@ export class HostWorld {
     return machine;
   }
 
-  /** Opens a host on a machine, as another process than any before. */
+  /** Opens a host in a new process on a machine. */
   host(id: string, options: Partial<RaftHostOptions> = {}): Promise<RaftHost> {
     return this.ends(this.machine(id).open(options));
   }
 
-  /** A group on hosts, founded by all of them; resolves once all know its leader. */
+  /**
+   * Opens a group on these hosts with all of them in its bootstrap list. Resolves once every replica knows
+   * the leader.
+   */
   async found(group: string, hosts: readonly RaftHost[], options: Partial<Options> = {}): Promise<Node[]> {
     const members = hosts.map(({ id }) => ({ id, address: id }));
     const nodes = await this.ends(
@@ -68,7 +71,7 @@ export class HostWorld {
     return nodes;
   }
 
-  /** Runs the world until the promise has settled. */
+  /** Runs the simulation until the promise has settled. */
   async ends<T>(promise: Promise<T>): Promise<T> {
     let isOver = false;
     const over = (): void => {
@@ -77,15 +80,21 @@ export class HostWorld {
     promise.then(over, over);
     const atUs = this.simulation.nowUs + PATIENCE_US;
     if ((await this.simulation.run({ atUs, when: () => isOver })) !== 'condition')
-      throw new Error('it goes on');
+      throw new Error('the promise did not settle within a minute of simulated time');
     return promise;
   }
 
-  /** Looks each 10 ms, since to ask a node is an event of its own. @throws Error when it does not come true in time. */
+  /**
+   * Runs the simulation until the condition holds. It polls only every 10 ms, because querying a node is
+   * itself an event.
+   *
+   * @throws Error if the condition does not hold in time.
+   */
   async until(isTrue: () => boolean): Promise<void> {
     const untilUs = this.simulation.nowUs + PATIENCE_US;
     while (!isTrue()) {
-      if (this.simulation.nowUs >= untilUs) throw new Error('it did not happen');
+      if (this.simulation.nowUs >= untilUs)
+        throw new Error('the condition did not hold within a minute of simulated time');
       await this.passes(10);
     }
   }
@@ -102,7 +111,7 @@ class Machine {
   readonly device: SimulatedDevice;
   readonly disk: SimulatedDisk;
   readonly #databases: SimulatedDatabases;
-  /** As the storage is told from the next start on. */
+  /** The scrub interval that the storage gets from the next start on. */
   scrubIntervalMs = 3_600_000;
   #process: SimulatedProcess | null = null;
   #starts = 0;
@@ -136,7 +145,7 @@ class Machine {
     });
   }
 
-  /** Of an operator's tool, which is a process of its own. */
+  /** Returns the platform interfaces for an operator's tool, which runs as a separate process. */
   doors(): StorageDoors {
     return this.#doorsOf(this.#start());
   }
@@ -158,7 +167,7 @@ class Machine {
     };
   }
 
-  /** As SIGKILL, or a power cut. */
+  /** Kills the process like SIGKILL, or simulates a power loss if `power` is set. */
   kill({ power = false } = {}): void {
     this.#process?.kill();
     this.disk.crash({ power });

@@ -22,7 +22,10 @@ function add(state: Buffer, amount: number): Buffer {
   return state;
 }
 
-/** The bytes of each snapshot are the whole state, sessions included. */
+/**
+ * Returns the distinct snapshot digests of the nodes. A snapshot holds the entire state, including the
+ * sessions.
+ */
 async function digests(all: readonly Node[]): Promise<Set<string>> {
   const last = Math.max(...all.map((node) => node.status().appliedIndex));
   await eventually(() => truth(all.every((node) => node.status().appliedIndex === last)));
@@ -59,7 +62,7 @@ describe('a session', () => {
     expect(node.status().sessions).toBe(0);
   });
 
-  it('answers as outside of one, and a retry alike: with what is left of an instance, or that the result cannot be had', async () => {
+  it('returns the same results as a plain proposal, while a retry gets an approximation or `result-dropped` for those that cannot be encoded', async () => {
     class Point {
       readonly x = 1;
     }
@@ -72,7 +75,7 @@ describe('a session', () => {
       /(b)/.exec('abc'),
       Object.assign(new Error('no'), { code: 1 }),
     ];
-    // What the first release gave a retry.
+    // The approximations that the first release returned to a retry.
     const likeThem = [{ x: 1 }, { a: 1 }, ['b', 'b'], new Error('no')];
     const results = [...kept, ...kin, cycle, Symbol('x')];
     const node = await RaftNode.open<number, unknown, never, never>({
@@ -96,7 +99,7 @@ describe('a session', () => {
           expect(await again).toStrictEqual(likeThem[which - kept.length]);
         else await expect(again).rejects.toMatchObject({ reason: 'result-dropped', outcomeKnown: false });
       }
-      // Of the first it was told, and nothing stopped.
+      // Only the first such result was reported, and the node is still running.
       expect(notKept).toHaveLength(1);
       expect(await node.propose(4)).toBe(-0);
     } finally {
@@ -104,7 +107,7 @@ describe('a session', () => {
     }
   });
 
-  it('gives a result whose codec cannot read what it wrote, and a retry hears that it is lost', async () => {
+  it('returns a result that its codec cannot decode, while a retry fails with `result-dropped`', async () => {
     const node = await nodes.open({
       ...alone,
       resultCodec: {
@@ -123,7 +126,7 @@ describe('a session', () => {
   });
 
   it.each(['the default codec', 'a codec that passes bytes through'])(
-    'keeps the first result whatever becomes of it elsewhere, with %s',
+    'stores the first result unchanged even if the state machine or the caller mutates it, with %s',
     async (which) => {
       const state = Buffer.from([0]);
       const through = {
@@ -134,7 +137,7 @@ describe('a session', () => {
         ...alone,
         storage: memoryStorage(),
         transport: memoryNetwork().transport('n1'),
-        // It goes on with the very bytes that it returned.
+        // The state machine keeps mutating the buffer that it returned.
         stateMachine: { apply: (amount) => ({ bytes: add(state, amount) }), query: (query) => query },
         ...(which === 'the default codec' ? {} : { resultCodec: through }),
       });
@@ -154,7 +157,7 @@ describe('a session', () => {
     },
   );
 
-  it('gives a command a sequence even where the node is closed, so that it is not mistaken for another', async () => {
+  it('assigns a sequence number even if the node is closed, so that the command is not mistaken for an earlier one', async () => {
     const node = await nodes.open(alone);
     await node.waitForLeader();
     const session = await node.session();
@@ -164,7 +167,7 @@ describe('a session', () => {
     expect([session.lastSequence, session.unanswered]).toEqual([2, [2]]);
   });
 
-  it('keeps results by the codec it is given', async () => {
+  it('stores results with the configured resultCodec', async () => {
     const node = await nodes.open({
       ...alone,
       resultCodec: {
@@ -178,7 +181,7 @@ describe('a session', () => {
     expect(node.metrics().raft_session_result_bytes).toBe('sum 41'.length);
   });
 
-  it('lets commands go side by side up to the window, and each is applied once', async () => {
+  it('allows concurrent commands up to the window size, and applies each once', async () => {
     const stateMachine = new Total();
     const node = await nodes.open({ ...alone, stateMachine, sessionWindow: 10 });
     await node.waitForLeader();
@@ -203,7 +206,7 @@ describe('a session', () => {
     await expect(session.propose(1)).rejects.toMatchObject({ code: 'KONTIKI_CLOSED' });
   });
 
-  it('of a state machine that fails stops the replica, as any command does', async () => {
+  it('stops the replica if the state machine throws, as a plain command does', async () => {
     const node = await nodes.open({
       ...alone,
       stateMachine: {
@@ -224,7 +227,7 @@ describe('a session', () => {
   });
 });
 
-describe('entries of sessions that no node writes', () => {
+describe('invalid or unsupported session entries', () => {
   function applier() {
     const outcomes: unknown[] = [];
     const made = new Applier<number, unknown>(
@@ -240,7 +243,7 @@ describe('entries of sessions that no node writes', () => {
   const session = (index: number, payload: Uint8Array) =>
     ({ kind: 'session', index, term: 1, payload }) as const;
 
-  it('are refused when malformed, and what follows is applied', () => {
+  it('are refused if malformed, and later entries are still applied', () => {
     const { made, outcomes } = applier();
     made.apply([
       session(1, new Uint8Array(0)),
@@ -255,13 +258,13 @@ describe('entries of sessions that no node writes', () => {
     expect(made.appliedIndex).toBe(3);
   });
 
-  it('of a later version stop the replica before it becomes another', () => {
+  it('stop the replica before it can diverge if they have a later version', () => {
     const { made } = applier();
-    expect(() => made.apply([session(1, Buffer.from([2, 0]))])).toThrow(/entry of version 2.*upgrade/);
+    expect(() => made.apply([session(1, Buffer.from([2, 0]))])).toThrow(/entry has version 2.*upgrade/);
     expect(made.appliedIndex).toBe(0);
   });
 
-  it('are not taken for a command that cannot be decoded: that fails as it does outside of a session', () => {
+  it('fail the state machine if their command cannot be decoded, as outside a session', () => {
     const { made } = applier();
     const limits = { timeoutMs: 9, window: 1, sessionsMax: 1, resultBytesMax: 9, timeStepMaxMs: 1 };
     const salt = '0'.repeat(16);
@@ -280,14 +283,14 @@ describe('entries of sessions that no node writes', () => {
   });
 });
 
-describe('replicas with other options', () => {
-  it('come to the same state, byte for byte: what holds travels in the log', async () => {
+describe('replicas with different session options', () => {
+  it('reach byte-identical state, because the limits in effect are recorded in the log', async () => {
     const { nodes: all, leader } = await nodes.found(ids, (id) => ({
       sessionsMax: id === 'n1' ? 1 : id === 'n2' ? 2 : 50,
       sessionWindow: id === 'n1' ? 1 : id === 'n2' ? 5 : 50,
       sessionResultBytesMax: id === 'n1' ? 1 : id === 'n2' ? 4 : 1_000,
       sessionTimeoutMs: id === 'n1' ? 400_000 : id === 'n2' ? 4_000_000 : 40_000_000,
-      // Long enough that no stamp comes while the states are compared.
+      // These steps are long enough that no timestamp entry is appended while the states are compared.
       sessionTimeStepMaxMs: id === 'n1' ? 100_000 : id === 'n2' ? 200_000 : 300_000,
     }));
     for (let i = 0; i < 5; i += 1) {
@@ -298,7 +301,7 @@ describe('replicas with other options', () => {
       await left.propose(1_000_000).catch(() => {});
       await left.propose(1_000_000).catch(() => {});
     }
-    // Wherever the leadership goes, it is so.
+    // The states also stay identical under another leader.
     await leader.close();
     const remaining = all.filter((node) => node !== leader);
     const successor = await eventually(() => remaining.find((node) => node.status().role === 'leader'));
@@ -309,8 +312,8 @@ describe('replicas with other options', () => {
   });
 });
 
-describe('opening', () => {
-  it('refuses settings that make no sense, all of them together', async () => {
+describe('opening a node', () => {
+  it('reports all invalid session settings in one error', async () => {
     const opening = nodes.open({
       ...alone,
       sessionsMax: 0,
@@ -322,9 +325,9 @@ describe('opening', () => {
     expect(error).toBeInstanceOf(InvalidOptions);
     expect((error as InvalidOptions).mistakes).toEqual([
       'resultCodec: expected an object with encode(), decode()',
-      'sessionTimeoutMs: 1.5 is no positive integer',
-      'sessionsMax: 0 is no positive integer',
-      'sessionWindow: -1 is no positive integer',
+      'sessionTimeoutMs: 1.5 is not a positive integer',
+      'sessionsMax: 0 is not a positive integer',
+      'sessionWindow: -1 is not a positive integer',
     ]);
   });
 
@@ -337,7 +340,7 @@ describe('opening', () => {
     await expect(nodes.open({ ...alone, ...settings })).rejects.toThrow(why);
   });
 
-  it('takes the limits themselves', async () => {
+  it('accepts session settings that are exactly at their limits', async () => {
     const settings = { sessionTimeStepMaxMs: 25, sessionTimeoutMs: 100, sessionWindow: 65_536 };
     const node = await nodes.open({ ...alone, ...settings });
     await node.waitForLeader();
@@ -345,9 +348,9 @@ describe('opening', () => {
   });
 
   it.each([
-    [4, 9, 'other-format', /table of sessions of version 9/],
-    [0, 0, 'other-format', /does not begin with a table of sessions/],
-    [12, 0xff, 'damaged', /its length is said to be/],
+    [4, 9, 'other-format', /session table has version 9/],
+    [0, 0, 'other-format', /does not begin with a session table/],
+    [12, 0xff, 'damaged', /its declared length is/],
   ] as const)('refuses a snapshot whose byte %i is %i', async (at, to, reason, message) => {
     const storage = memoryStorage();
     const before = await nodes.open({ ...alone, storage });
@@ -361,7 +364,7 @@ describe('opening', () => {
       await instance.snapshots('default').read(meta, { offset: 0, length: meta.size }),
     );
     bytes[at] = to;
-    // A later one, whole in itself: its digest is of what it holds.
+    // Store the bytes as a later snapshot, so that its digest matches the modified content.
     await instance.snapshots('default').write({ ...meta, index: meta.index + 1 }, [bytes]);
     await instance.close();
     await expect(nodes.open({ ...alone, storage })).rejects.toMatchObject({
@@ -372,7 +375,7 @@ describe('opening', () => {
 });
 
 describe('snapshots', () => {
-  it('with sessions are the same bytes on every replica', async () => {
+  it('that contain sessions are byte-identical on every replica', async () => {
     const { nodes: all, leader } = await nodes.found(ids);
     for (let i = 0; i < 5; i += 1) {
       const session = await leader.session();
@@ -381,8 +384,8 @@ describe('snapshots', () => {
     expect((await digests(all)).size).toBe(1);
   });
 
-  it("give the user exactly the user's chunks, with a stream in between that is never held as a whole", async () => {
-    // The state is far larger than what may be held of it at once.
+  it("stream exactly the user's bytes to restore(), in bounded chunks", async () => {
+    // The state is far larger than the largest chunk allowed.
     const chunk = Buffer.alloc(64 * 1024, 7);
     let held = 0;
     let most = 0;
@@ -398,7 +401,8 @@ describe('snapshots', () => {
           held = one.length;
           if (held > most) most = held;
           restored += one.length;
-          if (one.some((byte) => byte !== 7)) throw new Error('not what was given');
+          if (one.some((byte) => byte !== 7))
+            throw new Error('restore() received bytes that snapshot() did not produce');
         }
       },
     };
@@ -416,8 +420,8 @@ describe('snapshots', () => {
   });
 });
 
-describe('a follower that gets everything by a snapshot', () => {
-  it('and then leads, answers a retry with the first result', async () => {
+describe('a follower that caught up from a snapshot', () => {
+  it('answers a retry with the first result once it is the leader', async () => {
     const storages = new Map(ids.map((id) => [id, memoryStorage()]));
     const machines = new Map(ids.map((id) => [id, new Total()]));
     const options = (id: string) => ({

@@ -9,5 +9,5 @@ export async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer
 
 export const newCounts = () => ({ expired: 0, evicted: 0, repeated: 0 });
 
-/** The head of a snapshot without sessions. */
+/** The header of a snapshot that has no sessions. */
 export const emptyHead: Buffer = await bytesOf(withSnapshotHead(new SessionTable(newCounts()).content(), []));

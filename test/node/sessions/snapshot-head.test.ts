@@ -40,12 +40,15 @@ async function* inChunks(bytes: Uint8Array, length: number): AsyncGenerator<Uint
 const read = (bytes: Uint8Array, length = 7) =>
   readSnapshotHead(new ChunkReader(inChunks(bytes, length)), bytes.length);
 
-describe('the head of a snapshot', () => {
-  it.each([1, 2, 13, 1_000])('in chunks of %i bytes is the table that was written', async (length) => {
-    expect(await read(whole, length)).toEqual(content);
-  });
+describe('the snapshot header', () => {
+  it.each([1, 2, 13, 1_000])(
+    'read in chunks of %i bytes gives the session table that was written',
+    async (length) => {
+      expect(await read(whole, length)).toEqual(content);
+    },
+  );
 
-  it('has another version only while there is a refusal among the results, which that is for', async () => {
+  it('uses version 2 only if a stored result is a refusal, which version 1 cannot hold', async () => {
     const [first, ...others] = content.sessions;
     if (first === undefined) throw new Error('no session');
     const refusal = { sequence: 5, index: 13, bytes: Buffer.from('no'), isRefusal: true };
@@ -57,16 +60,19 @@ describe('the head of a snapshot', () => {
     await expect(read(later)).rejects.toMatchObject({ reason: 'damaged' });
   });
 
-  it.each([1, 3, 1_000])("leaves exactly the user's bytes, in chunks of %i", async (length) => {
-    for (const user of ['', 'u', 'the state of the user']) {
-      const bytes = Buffer.concat([whole, Buffer.from(user)]);
-      const reader = new ChunkReader(inChunks(bytes, length));
-      await readSnapshotHead(reader, bytes.length);
-      expect((await bytesOf(reader.rest())).toString()).toBe(user);
-    }
-  });
+  it.each([1, 3, 1_000])(
+    "is followed by exactly the user's bytes when read in chunks of %i",
+    async (length) => {
+      for (const user of ['', 'u', 'the state of the user']) {
+        const bytes = Buffer.concat([whole, Buffer.from(user)]);
+        const reader = new ChunkReader(inChunks(bytes, length));
+        await readSnapshotHead(reader, bytes.length);
+        expect((await bytesOf(reader.rest())).toString()).toBe(user);
+      }
+    },
+  );
 
-  it('is made in pieces, however large the results are together', async () => {
+  it('is produced in bounded chunks, however large the stored results are in total', async () => {
     const results = Array.from({ length: 100 }, (_, i) => ({
       sequence: i + 1,
       index: i + 10,
@@ -82,25 +88,25 @@ describe('the head of a snapshot', () => {
     expect(Math.max(...lengths)).toBeLessThan(64 * 1024 + 10_000);
   });
 
-  it('of another version is refused as such, and so is a snapshot without one', async () => {
+  it('is refused as `other-format` if it has an unknown version or is missing', async () => {
     const later = Buffer.from(whole);
     later.writeUInt8(3, 4);
     await expect(read(later)).rejects.toMatchObject({
       reason: 'other-format',
-      message: expect.stringMatching(/of version 3, and this version reads 1 and 2 only/),
+      message: expect.stringMatching(/has version 3, but this release reads only 1 and 2/),
     });
     for (const none of [Buffer.from('{"keys":3}, and more of it'), Buffer.from('KT'), Buffer.alloc(0)]) {
       await expect(read(none)).rejects.toMatchObject({ reason: 'other-format' });
     }
   });
 
-  it('that ends too early, at whatever byte, is refused', async () => {
+  it('is refused if it is truncated at any byte', async () => {
     for (let length = 0; length < whole.length; length += 1) {
       await expect(read(whole.subarray(0, length))).rejects.toBeInstanceOf(StorageRefused);
     }
   });
 
-  it('with whatever bytes changed is read or refused, and never makes room for more than there is', async () => {
+  it('with random bytes changed is either parsed or refused with StorageRefused', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.record({ at: fc.nat(whole.length - 1), to: fc.nat(255) }), {
@@ -118,10 +124,13 @@ describe('the head of a snapshot', () => {
   });
 
   it.each([
-    ['a session twice', { sessions: [...content.sessions, ...content.sessions] }],
-    ['more results than its window', { sessions: content.sessions.map((one) => ({ ...one, window: 1 })) }],
+    ['a duplicate session', { sessions: [...content.sessions, ...content.sessions] }],
     [
-      'a result below what is acknowledged',
+      'more results than the window allows',
+      { sessions: content.sessions.map((one) => ({ ...one, window: 1 })) },
+    ],
+    [
+      'a result that was already acknowledged',
       { sessions: content.sessions.map((one) => ({ ...one, lowestUnanswered: 4 })) },
     ],
   ])('with %s is refused as damaged', async (_what, changed) => {
@@ -130,7 +139,7 @@ describe('the head of a snapshot', () => {
   });
 });
 
-it('a stream that its reader leaves early is left behind it too', async () => {
+it('ChunkReader closes the underlying stream when its consumer stops early', async () => {
   let left = false;
   const chunks = (async function* () {
     try {
@@ -149,6 +158,6 @@ it('a stream that its reader leaves early is left behind it too', async () => {
   expect(left).toBe(true);
 });
 
-it('an empty table is a head of 45 bytes', () => {
+it('the snapshot header for an empty session table has 45 bytes', () => {
   expect(emptyHead.length).toBe(45);
 });

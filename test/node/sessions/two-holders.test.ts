@@ -10,7 +10,7 @@ afterEach(async () => {
   await Promise.all(open.splice(0).map((node) => node.close()));
 });
 
-/** Pays whom it is told to, and says so. */
+/** Opens a node whose state machine records each payee and returns a confirmation. */
 async function bank(changes: object = {}) {
   const paid: string[] = [];
   const node = await RaftNode.open<Payment, string, null, readonly string[]>({
@@ -39,13 +39,13 @@ const taken = {
   message: expect.stringMatching(/entry 4 applied another command under sequence 1/),
 };
 
-describe('two clients that go on with one session', () => {
-  it('are told apart: the second hears that another command has its sequence, and nothing is paid for it', async () => {
+describe('two clients that use the same session', () => {
+  it('are detected: the second to use a sequence number is refused, and its command is not applied', async () => {
     const { node, paid } = await bank();
     const old = await node.session();
     const fresh = await node.session({ resume: old.token });
     expect(await old.propose({ pay: 'ann' })).toBe('paid ann');
-    // It may have been sent before the token was handed over, as far as this client knows.
+    // A resumed session cannot rule out that the command was sent before the token was passed on.
     await expect(fresh.propose({ pay: 'bob' })).rejects.toMatchObject({ ...taken, outcomeKnown: false });
     expect(
       await (await node.session({ resume: { ...fresh.token, unanswered: [1] } })).retry({ pay: 'ann' }),
@@ -53,7 +53,7 @@ describe('two clients that go on with one session', () => {
     expect(paid).toEqual(['ann']);
   });
 
-  it('also where the one that opened it is the second: that it was not applied is known then', async () => {
+  it('are detected when the original client is second, which then knows that its command was not applied', async () => {
     const { node, paid } = await bank();
     const old = await node.session();
     await (await node.session({ resume: old.token })).propose({ pay: 'ann' });
@@ -61,7 +61,7 @@ describe('two clients that go on with one session', () => {
     expect(paid).toEqual(['ann']);
   });
 
-  it('also where the result of the first is not kept', async () => {
+  it('are detected even if the first result was not stored', async () => {
     const { node } = await bank({ sessionResultBytesMax: 1 });
     const old = await node.session();
     const { token } = old;
@@ -74,8 +74,8 @@ describe('two clients that go on with one session', () => {
   });
 });
 
-describe('one client that goes on elsewhere', () => {
-  it('gets the first result, though its program encodes the command otherwise by now', async () => {
+describe('a client that resumes its session', () => {
+  it('gets the first result even if it now encodes the same command differently', async () => {
     let spaces = 0;
     const codec = {
       encode: (command: Payment) => Buffer.from(JSON.stringify(command, null, spaces)),
@@ -91,9 +91,9 @@ describe('one client that goes on elsewhere', () => {
   });
 
   it.each([
-    ['from the disk', { raft: { cacheBytesMax: 1 } }, 'other-command'],
-    ['where the log has forgotten it', { snapshots: snapshotPolicy({ keepEntries: 0 }) }, null],
-  ])('is compared with what the log has: %s', async (_where, changes, reason) => {
+    ['read from disk', { raft: { cacheBytesMax: 1 } }, 'other-command'],
+    ['skipped once that entry is compacted', { snapshots: snapshotPolicy({ keepEntries: 0 }) }, null],
+  ])('has its command compared with the first attempt in the log: %s', async (_where, changes, reason) => {
     const { node } = await bank(changes);
     const session = await node.session();
     const { token } = session;
