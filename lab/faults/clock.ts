@@ -3,7 +3,7 @@ import type { Fault } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
 import { healAll, type Strike } from './strike.ts';
 
-/** Sets the replicas' clocks by an offset, and back when it heals; runs them fast or slow meanwhile. */
+/** Shifts the replicas' clocks by an offset and runs them fast or slow. Healing reverts both. */
 export function strikeClock(
   fault: Extract<Fault, { kind: 'clock' }>,
   on: readonly NodeId[],

@@ -3,7 +3,10 @@ import type { DiskTrouble, RottenFiles } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
 import { healAll, type Strike } from './strike.ts';
 
-/** The replicas' disks fail a number of times with EIO, rot, or hang, are slow or full until it heals. */
+/**
+ * Injects a disk fault: a number of EIO failures, bit rot, or a disk that hangs, is slow or is full until the
+ * fault heals.
+ */
 export function strikeDisk(fault: DiskTrouble, on: readonly NodeId[], world: World): Strike {
   switch (fault.how) {
     case 'fails': {
@@ -15,8 +18,8 @@ export function strikeDisk(fault: DiskTrouble, on: readonly NodeId[], world: Wor
     case 'rots': {
       const { what, places } = fault;
       for (const id of on) world.rotDisk(id, what, places);
-      const where = places === 1 ? 'one place of' : places === 'all' ? 'all of' : `${places} places of`;
-      return { what: `disk: ${where} the ${NAMES[what]} of ${on.join(', ')} rot`, heal: () => {} };
+      const where = places === 1 ? 'one location in' : places === 'all' ? 'all of' : `${places} locations in`;
+      return { what: `disk: ${where} the ${NAMES[what]} of ${on.join(', ')} hit by bit rot`, heal: () => {} };
     }
     case 'fills': {
       const { bytesLeft } = fault;

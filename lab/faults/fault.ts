@@ -10,7 +10,9 @@ import { strikeStateMachine } from './state-machine.ts';
 import type { Strike, StrikingFault, Targets } from './strike.ts';
 import { strikeWipe } from './wipe.ts';
 
-/** null while it names the leader and there is none. */
+/**
+ * Resolves a fault's selectors to replica ids. Returns null if a selector needs the leader and there is none.
+ */
 export function resolveTargets(fault: StrikingFault, world: World, random: Random): Targets | null {
   const on = resolveSelector(fault.on, world, random);
   if (on === null) return null;
@@ -20,7 +22,7 @@ export function resolveTargets(fault: StrikingFault, world: World, random: Rando
   return from === null ? null : { on, from };
 }
 
-/** Lets a fault strike these replicas, now. */
+/** Injects a fault into the target replicas immediately. */
 export function strike(fault: StrikingFault, targets: Targets, world: World, random: Random): Strike {
   const { on } = targets;
   switch (fault.kind) {

@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { OrderedChange } from '../world/world.ts';
 import { namedIn, newMetadata } from './membership.ts';
 
-/** Whom a change may be about at one moment, each set in the cluster's order. */
+/** The replicas that a membership change can refer to at one moment. Each list is in machine order. */
 export interface Membership {
   readonly machineIds: readonly NodeId[];
   /** The voters. */
@@ -20,12 +20,12 @@ const nothing: OrderedChange = {
   replace: [],
 };
 
-/** Chance leaves as many. With fewer the loss of one disk is the loss of a majority. */
+/** Random changes leave at least this many voters. With fewer, losing one disk loses the majority. */
 export const VOTERS_LEFT = 3;
 
 /**
- * What a cluster would do of a change now, since what was asked for before may have come about otherwise than whoever
- * wrote the scenario thought. null: nothing; all of it is refused where nobody would be left to decide.
+ * Returns the part of a change that is valid for the current membership, which may differ from what the
+ * scenario's author expected. Returns null if no part is valid, or if the change would leave no voters.
  */
 export function legalPart(change: OrderedChange, membership: Membership): OrderedChange | null {
   const { replicas, learners } = membership;
@@ -41,7 +41,7 @@ export function legalPart(change: OrderedChange, membership: Membership): Ordere
   const legal: { -readonly [Part in keyof OrderedChange]: OrderedChange[Part] } = {
     add: change.add.filter((id) => !isMember(id) && isFirst(id)),
     addLearners: change.addLearners.filter((id) => !isMember(id) && isFirst(id)),
-    // To add a learner as a voter is to promote it.
+    // Adding a learner as a voter is a promotion.
     promote: [...change.promote, ...change.add].filter((id) => isLearner(id) && isFirst(id)),
     demote: change.demote.filter((id) => isVoter(id) && isFirst(id)),
     remove: change.remove.filter((id) => isMember(id) && isFirst(id)),
@@ -54,7 +54,10 @@ export function legalPart(change: OrderedChange, membership: Membership): Ordere
   return named.size === 0 || votersAfter(legal, membership) === 0 ? null : legal;
 }
 
-/** So many steps in one change, each of a kind and about somebody by chance; fewer where no more are legal. */
+/**
+ * Generates a change of `steps` steps, each with a random kind and target. The change has fewer steps if no
+ * more are valid.
+ */
 export function drawChange(steps: number, membership: Membership, random: Random): OrderedChange {
   let drawn = nothing;
   for (let step = 0; step < steps; step += 1) {
@@ -65,7 +68,7 @@ export function drawChange(steps: number, membership: Membership, random: Random
   return drawn;
 }
 
-/** Every change that has one step more, by its kind. */
+/** Returns every valid way to extend the change by one step, grouped by the kind of step. */
 function stepsAfter(change: OrderedChange, membership: Membership, random: Random): OrderedChange[][] {
   const named = namedIn(change);
   const free = (ids: readonly NodeId[]): NodeId[] => ids.filter((id) => !named.includes(id));

@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
 import type { OrderedChange } from '../world/world.ts';
 
-/** Such as nobody has. */
+/** Generates random metadata for a member, so that it differs from any existing metadata. */
 export function newMetadata(
   id: NodeId,
   random: Random,
@@ -11,7 +11,7 @@ export function newMetadata(
   return { id, metadata: { asked: `${random.integer(0, 1_000_000_000)}` } };
 }
 
-/** Everybody it names. */
+/** Returns every id that the change mentions. */
 export function namedIn(change: OrderedChange): NodeId[] {
   const { add, addLearners, promote, demote, remove, replace, update = [] } = change;
   return [
@@ -25,7 +25,7 @@ export function namedIn(change: OrderedChange): NodeId[] {
   ];
 }
 
-/** `add n4, n5; remove n1`. */
+/** Describes a change, for example `add n4, n5; remove n1`. */
 export function describeChange(change: OrderedChange): string {
   const { add, addLearners, promote, demote, remove, replace, update = [] } = change;
   const parts: [string, readonly string[]][] = [

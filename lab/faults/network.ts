@@ -3,7 +3,10 @@ import type { Fault } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
 import type { Strike, Targets } from './strike.ts';
 
-/** Worsens the links of the replicas, to all others or to some. Of several on one link the latest counts. */
+/**
+ * Degrades the links between the target replicas and all other machines, or only those in `from`. If faults
+ * overlap on a link, the latest wins.
+ */
 export function strikeNetwork(
   fault: Extract<Fault, { kind: 'network' }>,
   { on, from: others }: Targets,
@@ -16,7 +19,7 @@ export function strikeNetwork(
       .filter((to) => from !== to && (faces(from, to) || faces(to, from)))
       .map((to) => ({ from, to })),
   );
-  const heal = world.trouble(links, fault);
+  const heal = world.degrade(links, fault);
   const parts = [
     fault.latency === null ? null : `latency ${fault.latency.fromMs}..${fault.latency.toMs} ms`,
     fault.lossPerMille === null ? null : `loss ${fault.lossPerMille / 10}%`,

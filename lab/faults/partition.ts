@@ -4,7 +4,7 @@ import type { DurationRange, PartitionShape } from '../scenario/scenario.ts';
 import type { Link, World } from '../world/world.ts';
 import type { Strike, Targets } from './strike.ts';
 
-/** Cuts the links that the shape leaves out, until it heals. */
+/** Partitions the network in the given shape until the fault heals. */
 export function strikePartition(
   fault: PartitionShape & { readonly flap?: DurationRange },
   targets: Targets,
@@ -23,7 +23,7 @@ export function strikePartition(
     },
   };
   const { what } = strikeShape(fault, targets, world, random);
-  return { what: `${what}, by turns of ${flap.fromMs}..${flap.toMs} ms`, heal: there.flap(cuts, flap) };
+  return { what: `${what}, flapping every ${flap.fromMs}..${flap.toMs} ms`, heal: there.flap(cuts, flap) };
 }
 
 type Cutting = Pick<World, 'replicas' | 'machineIds' | 'cut'>;
@@ -39,14 +39,17 @@ function strikeShape(fault: PartitionShape, targets: Targets, world: Cutting, ra
   }
 }
 
-/** Among themselves the replicas still talk, unless it is from each other that they are cut off. */
+/**
+ * Cuts the target replicas off from the others. The targets can still reach each other, unless `from`
+ * includes them.
+ */
 function cutOff(
   direction: Extract<PartitionShape, { shape: 'cut-off' }>['direction'],
   { on, from }: Targets,
   world: Cutting,
 ): Strike {
   const others = from ?? world.replicas.filter((id) => !on.includes(id));
-  // Whoever is taken in meanwhile is on the other side, too.
+  // Include spare machines, so that a member added during the partition is on the other side too.
   const outside = from ?? world.machineIds.filter((id) => !on.includes(id));
   const links = on.flatMap((inside) =>
     outside.flatMap((other) => [
@@ -61,7 +64,10 @@ function cutOff(
   };
 }
 
-/** Two halves, chosen at random and as equal as can be, and one replica that sees both. */
+/**
+ * Splits the other voters into two random halves, as equal as possible, that cannot reach each other. The
+ * bridge replica reaches both.
+ */
 function bridge(on: readonly NodeId[], world: Cutting, random: Random): Strike {
   const left = world.replicas.filter((id) => !on.includes(id));
   const right: NodeId[] = [];
@@ -73,7 +79,7 @@ function bridge(on: readonly NodeId[], world: Cutting, random: Random): Strike {
   };
 }
 
-/** In the cluster's order, and the last beside the first. */
+/** Arranges the replicas in a ring, in machine order, so that each reaches only its two neighbours. */
 function ring(on: readonly NodeId[], world: Cutting): Strike {
   const isNeighbour = (one: number, other: number): boolean =>
     Math.abs(one - other) === 1 || Math.abs(one - other) === on.length - 1;

@@ -3,7 +3,7 @@ import type { Fault } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
 import { healAll, type Strike } from './strike.ts';
 
-/** The processes die, with or without the power of their machines; healing starts them again. */
+/** Kills the replicas' processes, with or without a power loss. Healing restarts them. */
 export function strikeCrash(
   fault: Extract<Fault, { kind: 'crash' }>,
   on: readonly NodeId[],
@@ -18,19 +18,19 @@ export function strikeCrash(
   return { what: `${fault.power ? 'power cut' : 'crash'}: ${on.join(', ')}${moves}`, heal };
 }
 
-/** The replicas are closed, as for an upgrade, and their processes end; healing starts them again. */
+/** Closes the replicas gracefully, as for an upgrade, so that their processes exit. Healing restarts them. */
 export function strikeClose(on: readonly NodeId[], world: World): Strike {
   const heal = healAll(on.map((id) => world.keepDown(id)));
   for (const id of on) world.close(id);
   return { what: `close: ${on.join(', ')}`, heal };
 }
 
-/** The processes stand still, as under SIGSTOP. */
+/** Pauses the replicas' processes, as SIGSTOP does. */
 export function strikePause(on: readonly NodeId[], world: World): Strike {
   return { what: `pause: ${on.join(', ')}`, heal: healAll(on.map((id) => world.pause(id))) };
 }
 
-/** The machines are suspended, as a laptop whose lid is closed. */
+/** Suspends the replicas' machines, as closing a laptop's lid does. */
 export function strikeSuspend(on: readonly NodeId[], world: World): Strike {
   return { what: `suspend: ${on.join(', ')}`, heal: healAll(on.map((id) => world.suspend(id))) };
 }

@@ -4,8 +4,8 @@ import type { Selector } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
 
 /**
- * Whom a selector means at this moment, in the cluster's order; null while it needs a leader and there
- * is none. Ids mean machines, everything else the voters of the time.
+ * Returns the ids that a selector currently matches, in machine order, or null if it needs the leader and
+ * there is none. Explicit ids can name any machine; all other selectors choose among the current voters.
  */
 export function resolveSelector(selector: Selector, world: World, random: Random): NodeId[] | null {
   const { replicas } = world;
@@ -31,11 +31,11 @@ export function resolveSelector(selector: Selector, world: World, random: Random
     case 'random':
       return choose(selector.count, replicas, random);
     case 'it':
-      throw new RangeError('only a fault that waited for an event knows where it happened');
+      throw new RangeError("the selector 'it' is valid only in a fault that is triggered by an event");
   }
 }
 
-/** `count` of them, each set equally likely, in the given order. */
+/** Returns a uniformly random subset of `count` ids, in their original order. */
 function choose(count: number, from: readonly NodeId[], random: Random): NodeId[] {
   const left = [...from];
   while (left.length > count) left.splice(random.integer(0, left.length), 1);

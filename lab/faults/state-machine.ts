@@ -3,9 +3,11 @@ import type { StateMachineTrouble } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
 import { healAll, type Strike } from './strike.ts';
 
-/** The replicas' state machines throw a number of times, or hang or are slow until it heals. */
+/**
+ * Makes the replicas' state machines throw a number of times, or hang or run slowly until the fault heals.
+ */
 export function strikeStateMachine(fault: StateMachineTrouble, on: readonly NodeId[], world: World): Strike {
-  const whose = `state machine: that of ${on.join(', ')}`;
+  const whose = `state machine: ${on.join(', ')}`;
   switch (fault.how) {
     case 'throws': {
       const { times } = fault;

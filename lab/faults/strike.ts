@@ -1,27 +1,32 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault } from '../scenario/scenario.ts';
 
-/** A fault that struck. */
+/** A fault that has been injected. */
 export interface Strike {
-  /** One phrase for the report, for example `partition: n2 cut off from n1, n3`. */
+  /** A short description for the report, for example `partition: n2 cut off from n1, n3`. */
   readonly what: string;
-  /** Undoes it. A no-op for a fault of one moment. */
+  /** Ends the fault. Does nothing for an instantaneous fault. */
   heal(): void;
 }
 
-/** Undoes several things as one. */
+/** Combines several heal functions into one. */
 export function healAll(heals: readonly (() => void)[]): () => void {
   return () => {
     for (const heal of heals) heal();
   };
 }
 
-/** What strikes replicas; a change of the membership is no trouble, but an operation. */
+/**
+ * Any fault that is injected into replicas. This excludes membership changes, which the operator requests
+ * instead.
+ */
 export type StrikingFault = Exclude<Fault, { readonly kind: 'membership' }>;
 
-/** Whom a fault is about, by the moment it strikes. */
+/** The replicas that a fault applies to, resolved at the moment it is injected. */
 export interface Targets {
   readonly on: readonly NodeId[];
-  /** From whom a partition cuts them off; null where it does not say. */
+  /**
+   * The replicas on the other side of a partition or network fault. Null if the fault does not specify them.
+   */
   readonly from: readonly NodeId[] | null;
 }

@@ -2,7 +2,10 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 import type { Fault, Selector, TriggerName } from '../scenario/scenario.ts';
 
-/** Which event this is for a fault that waits for one; null: none. */
+/**
+ * Returns the trigger event that an observation represents, or null if it is not one that a fault can wait
+ * for.
+ */
 export function triggerOf(world: WorldObservation): TriggerName | null {
   if (world.kind !== 'replica') return null;
   const { observation } = world;
@@ -32,7 +35,10 @@ export function triggerOf(world: WorldObservation): TriggerName | null {
   }
 }
 
-/** The same fault with this replica where it says `it`. */
+/**
+ * Returns a copy of the fault in which every `it` selector is replaced by the replica where the trigger event
+ * occurred.
+ */
 export function about<Any extends Fault>(fault: Any, it: NodeId): Any {
   const named = (selector: Selector | null | undefined): Selector | null | undefined =>
     selector?.kind === 'it' ? { kind: 'ids', ids: [it] } : selector;

@@ -4,8 +4,8 @@ import type { World } from '../world/world.ts';
 import { healAll, type Strike } from './strike.ts';
 
 /**
- * The processes die and their disks are emptied; healing starts them again with the flags they had, or with
- * members to ask, which is all that they know then.
+ * Kills the replicas' processes and erases their disks. Healing restarts them with their previous startup
+ * flags or, with `joins`, with only a list of members to join.
  */
 export function strikeWipe(
   { joins = false }: Extract<Fault, { kind: 'wipe' }>,
@@ -14,5 +14,5 @@ export function strikeWipe(
 ): Strike {
   const heal = healAll(on.map((id) => world.keepDown(id)));
   for (const id of on) world.wipe(id, { joins });
-  return { what: `wipe: ${on.join(', ')}${joins ? ', to join anew' : ''}`, heal };
+  return { what: `wipe: ${on.join(', ')}${joins ? ', to rejoin as a new server' : ''}`, heal };
 }

@@ -6,7 +6,10 @@ import { drawChange } from './legal-change.ts';
 import { newMetadata } from './membership.ts';
 import { resolveSelector } from './resolve-selector.ts';
 
-/** Whom a wish means at this moment, whether it is legal or not; null while it needs a leader and there is none. */
+/**
+ * Resolves the selectors of a scenario's membership change to ids, without checking that the change is valid.
+ * Returns null if a selector needs the leader and there is none.
+ */
 export function resolveWish(wish: MembershipWish, world: World, random: Random): OrderedChange | null {
   const { add, addLearners, promote, replace, any } = wish;
   if (any !== undefined) return drawChange(any, world, random);

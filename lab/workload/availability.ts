@@ -1,13 +1,13 @@
 import type { Operation } from './history.ts';
 
-/** A stretch of time in which clients wanted something and nothing was acknowledged. */
+/** An interval during which clients were waiting and no operation was acknowledged. */
 export interface Outage {
   readonly fromMs: number;
   readonly toMs: number;
   readonly durationMs: number;
 }
 
-/** The longest one, or null when nothing was ever asked. */
+/** Returns the longest outage, or null if there were no operations. */
 export function longestOutage(operations: readonly Operation[], untilMs: number): Outage | null {
   let longest: Outage | null = null;
   for (const outage of outages(operations, untilMs)) {
@@ -17,11 +17,11 @@ export function longestOutage(operations: readonly Operation[], untilMs: number)
 }
 
 /**
- * All of them, in order. Only an acknowledgement ends a stretch: clients that give up and pause before the next
- * attempt do not make a dead cluster available. It begins with the last acknowledgement if someone was waiting
- * then, else with the next call.
+ * Returns all outages, in order. Only an acknowledgement ends an outage, so clients that give up and pause
+ * before retrying do not make a dead cluster look available. An outage starts at the last acknowledgement if
+ * a client was waiting then, and otherwise at the next call.
  *
- * @param untilMs - when the observation ends; operations still running wait until then.
+ * @param untilMs - The end of the observation. Operations that are still running count as waiting until then.
  */
 export function outages(operations: readonly Operation[], untilMs: number): Outage[] {
   const moments: { readonly atMs: number; readonly sequence: number; readonly kind: MomentKind }[] = [];
@@ -39,7 +39,7 @@ export function outages(operations: readonly Operation[], untilMs: number): Outa
   let lastGaveUpMs: number | null = null;
   const close = (toMs: number): void => {
     if (sinceMs === null) return;
-    // Clocks count microseconds; a difference of their fractions is rounded to them again.
+    // Clocks have microsecond resolution, so round away the floating-point error of the subtraction.
     found.push({ fromMs: sinceMs, toMs, durationMs: Math.round((toMs - sinceMs) * 1000) / 1000 });
   };
   for (const { atMs, kind } of moments) {

@@ -1,24 +1,25 @@
 import { digestValue, mixNumber, mixString, startDigest } from './digest.ts';
 
 /**
- * A digest of what a map holds, however it came about: the sum of one digest a pair, modulo 2^53. So it is
- * kept up to date pair by pair, and, other than a chain of effects, it can be made anew from the pairs alone.
+ * An order-independent digest of a map's contents: the sum of the digests of its key-value pairs, modulo
+ * 2^53. It is updated incrementally and, unlike a chained digest of commands, can be recomputed from the
+ * pairs alone.
  */
 export class ContentDigest {
   #sum = 0;
 
-  /** A safe integer. */
+  /** The digest, as a safe integer. */
   get value(): number {
     return this.#sum;
   }
 
   add(key: string, value: number): void {
     const pair = digestOfPair(key, value);
-    // Never past 2^53 on the way: numbers there are not exact.
+    // Keep intermediate values below 2^53, because larger numbers are not exact.
     this.#sum = this.#sum >= MODULUS - pair ? this.#sum - (MODULUS - pair) : this.#sum + pair;
   }
 
-  /** Takes back an `add` of the same pair. */
+  /** Reverses an `add` of the same key and value. */
   remove(key: string, value: number): void {
     const pair = digestOfPair(key, value);
     this.#sum = this.#sum >= pair ? this.#sum - pair : this.#sum + (MODULUS - pair);

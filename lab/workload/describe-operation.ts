@@ -1,11 +1,11 @@
 import type { KvCall, Operation } from './history.ts';
 
-/** One operation in a phrase: `client 2 read 17 from k1 (operation 31, 1200..1210 ms)`. */
+/** Describes one operation, for example `client 2 read 17 from k1 (operation 31, 1200..1210 ms)`. */
 export function describeOperation(operation: Operation): string {
   return `client ${operation.client} ${describeCall(operation)} (operation ${operation.id}, ${interval(operation)})`;
 }
 
-/** What the client did, or tried to do: `read 17 from k1`. */
+/** Describes what the client did or tried to do, for example `read 17 from k1`. */
 export function describeCall({ call, outcome }: Operation): string {
   if (outcome?.kind === 'ok') {
     const { result } = outcome;

@@ -1,6 +1,6 @@
 /**
- * A digest of 64 bits for comparing what replicas did: cheap per step, the same on every machine (32-bit
- * integer arithmetic only), and no protection against someone who wants two inputs to collide.
+ * A 64-bit digest for comparing what replicas did. It is cheap to update and identical on every platform,
+ * because it uses only 32-bit integer arithmetic. It does not resist deliberate collisions.
  */
 export interface Digest {
   high: number;
@@ -11,7 +11,10 @@ export function startDigest(): Digest {
   return { high: 0x2545f491, low: 0x6c078965 };
 }
 
-/** Mixes in 32 bits. Each lane is a multiply-rotate round with its own constants, and feeds the other. */
+/**
+ * Mixes in 32 bits. Each half of the digest goes through a multiply-rotate round with its own constants, and
+ * feeds the other half.
+ */
 export function mixWord(digest: Digest, word: number): void {
   const low = Math.imul(digest.low ^ word, 0x9e3779b1);
   const high = Math.imul(digest.high ^ rotate(word, 16), 0x85ebca77);
@@ -19,7 +22,7 @@ export function mixWord(digest: Digest, word: number): void {
   digest.high = (rotate(high, 17) ^ low) >>> 0;
 }
 
-/** A safe integer. */
+/** Mixes in a safe integer. */
 export function mixNumber(digest: Digest, value: number): void {
   mixWord(digest, value | 0);
   mixWord(digest, Math.floor(value / 0x100000000) | 0);
@@ -42,7 +45,7 @@ export function mixBytes(digest: Digest, bytes: Uint8Array): void {
   }
 }
 
-/** A safe integer of 53 bits. */
+/** Returns 53 bits of the digest as a safe integer. */
 export function digestValue(digest: Digest): number {
   return digest.high * 0x200000 + (digest.low >>> 11);
 }

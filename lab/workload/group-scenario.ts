@@ -1,11 +1,14 @@
 import type { Scenario } from '../scenario/scenario.ts';
 
-/** On average: longer than it takes to fall silent, and to elect another leader. */
+/**
+ * The mean interval between the operations of a lightly loaded group. It is longer than the group needs to
+ * quiesce and to elect a new leader.
+ */
 const ASKED_EVERY_S = 6;
 
 /**
- * What a scenario is to one of several groups, the first being 0. Every other one has a single client, which asks something every few seconds:
- * such a group rests in between, and has to wake while faults last.
+ * Returns the scenario for one of several groups, numbered from 0. Odd-numbered groups get a single client
+ * with one operation every few seconds, so they quiesce between operations and have to wake up during faults.
  */
 export function scenarioOfGroup(scenario: Scenario, group: number): Scenario {
   if (group % 2 === 0) return scenario;
@@ -13,7 +16,7 @@ export function scenarioOfGroup(scenario: Scenario, group: number): Scenario {
   return {
     ...scenario,
     workload: { ...workload, clients: 1, operationsPerSecond: 1 / ASKED_EVERY_S, overload: null },
-    // A client that pauses cannot tell how long it would have waited.
+    // A client that is mostly idle cannot measure how long the group was unavailable.
     expect: { ...expect, unavailableAtMostMs: null, settlesWithinMs: null, overloadRefused: false },
   };
 }

@@ -1,24 +1,30 @@
 import type { Index } from '../../src/raft/log/entry.ts';
 
 /**
- * What clients saw. Order is by `sequence`, a counter of the world that grows with every call and
- * return, so that two moments of one millisecond are still ordered.
+ * One client operation. Calls and returns are ordered by their sequence numbers, which come from one counter,
+ * so that two events in the same millisecond are still ordered.
  */
 export interface Operation {
-  /** 0, 1, 2, ... in order of calls. */
+  /** The position of the operation in call order, starting at 0. */
   readonly id: number;
   readonly client: number;
   readonly call: KvCall;
   readonly calledAtMs: number;
   readonly calledSequence: number;
-  /** null while running. An operation of unknown outcome may take effect at any time after its call. */
+  /**
+   * Null while the operation is running. An operation with an unknown outcome may take effect at any time
+   * after its call.
+   */
   outcome: OperationOutcome | null;
 }
 
 export type KvCall =
   | { readonly kind: 'read'; readonly key: string }
   | { readonly kind: 'write'; readonly key: string; readonly value: number }
-  /** Sets `value` if the present one is `expected` (null: absent). */
+  /**
+   * Compare-and-set: sets `value` if the current value is `expected`, where null means that the key is
+   * absent.
+   */
   | { readonly kind: 'cas'; readonly key: string; readonly expected: number | null; readonly value: number };
 
 export type KvResult =
@@ -27,17 +33,22 @@ export type KvResult =
   | ({ readonly kind: 'cas'; readonly swapped: boolean } & AppliedAt);
 
 interface AppliedAt {
-  /** Of the entry that took effect: it tells the first result of a command from that of a second effect. */
+  /**
+   * The index of the log entry that took effect. It reveals whether a retried command was applied a second
+   * time.
+   */
   readonly index?: Index;
 }
 
 export type OperationOutcome =
   | { readonly kind: 'ok'; readonly result: KvResult; readonly atMs: number; readonly sequence: number }
-  /** It surely had no effect. */
+  /** The operation definitely had no effect. */
   | { readonly kind: 'failed'; readonly error: string; readonly atMs: number; readonly sequence: number }
   | { readonly kind: 'unknown'; readonly error: string; readonly atMs: number; readonly sequence: number };
 
-/** How many operations ended how. `running` ones have not ended; judge them as unknown. */
+/**
+ * The number of operations by outcome. `running` operations have not ended, and should be treated as unknown.
+ */
 export interface OperationCounts {
   readonly attempted: number;
   readonly acknowledged: number;
@@ -47,15 +58,18 @@ export interface OperationCounts {
 }
 
 /**
- * Records calls and returns in the one order they happened. An outcome is final: what a client gave up
- * as unknown stays unknown though its answer may arrive later, because the client acted on not knowing.
+ * Records calls and returns in the order they happened. Outcomes are final: an operation that a client
+ * abandoned as unknown stays unknown even if its response arrives later, because the client has already acted
+ * on not knowing.
  */
 export class History {
   readonly #operations: Operation[] = [];
   #sequence = 0;
   readonly #ended = { ok: 0, failed: 0, unknown: 0 };
 
-  /** In order of their calls; live, so running ones change. */
+  /**
+   * All operations in call order. The array is live, so it grows and running operations gain their outcomes.
+   */
   get operations(): readonly Operation[] {
     return this.#operations;
   }
@@ -73,10 +87,16 @@ export class History {
     return operation;
   }
 
-  /** @throws Error when the result is of another kind than the call, or the operation has ended. */
+  /**
+   * Records a successful result.
+   *
+   * @throws Error if the result's kind differs from the call's, or if the operation has already ended.
+   */
   ok(operation: Operation, result: KvResult, atMs: number): void {
     if (result.kind !== operation.call.kind) {
-      throw new Error(`operation ${operation.id} is a ${operation.call.kind}, its result a ${result.kind}`);
+      throw new Error(
+        `operation ${operation.id} is a ${operation.call.kind}, but its result is a ${result.kind}`,
+      );
     }
     this.#end(operation, { kind: 'ok', result, atMs, sequence: this.#nextSequence() });
   }

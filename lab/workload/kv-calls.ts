@@ -2,11 +2,14 @@ import type { Random } from '../../src/doors/random.ts';
 import type { QuietSpec, WorkloadSpec } from '../scenario/scenario.ts';
 import type { KvCall, KvResult } from './history.ts';
 
-/** What clients ask for next. Every value is written at most once. */
+/** Generates random operations for the clients. Each value is written at most once. */
 export class KvCalls {
   readonly #random: Random;
   readonly #spec: WorkloadSpec;
-  /** The value last acknowledged per key, by anyone: what a compare-and-set will expect. */
+  /**
+   * The last value that any client saw acknowledged for each key. A compare-and-set uses it as the expected
+   * value.
+   */
   readonly #lastSeen = new Map<string, number | null>();
   #lastValue = 0;
 
@@ -15,7 +18,12 @@ export class KvCalls {
     this.#spec = spec;
   }
 
-  /** @param sinceStartMs - how long clients have been at work: in a quiet time they only read. */
+  /**
+   * Generates the next operation.
+   *
+   * @param sinceStartMs - The time since the clients started. During the workload's quiet periods, only reads
+   *   are generated.
+   */
   draw(sinceStartMs: number): KvCall {
     const { read, write, cas } = this.#spec.mix;
     const key = this.#key();

@@ -12,24 +12,27 @@ import { isOutside, type OutsideClient } from './outside.ts';
 
 export interface WriteOptions {
   readonly timeoutMs: number;
-  /** The replica hands the command to the leader. */
+  /** Whether a replica that is not the leader forwards the command to the leader. */
   readonly forward?: boolean;
 }
 
-/** The cluster as clients see it. */
+/** The cluster as the clients see it. */
 export interface ClientTarget {
-  /** All replicas, down ones included, in a fixed order. Never empty. */
+  /** Returns all replicas, including those that are down, in a fixed order. Never empty. */
   replicas(): readonly NodeId[];
   /**
-   * Rejects as `RaftNode.propose` does. An error whose `outcomeKnown` is not true leaves the outcome
-   * unknown; a world rejects so when the replica dies with the proposal under way. When the replica is
-   * down at the call, reject with `outcomeKnown: true`. It may also never settle.
+   * Proposes a command at a replica, and rejects as `RaftNode.propose` does. An error whose `outcomeKnown` is
+   * not true leaves the outcome unknown, as when the replica dies with the proposal in flight. If the replica
+   * is already down, the error must have `outcomeKnown: true`. The promise may also never settle.
    */
   propose(replica: NodeId, command: KvCommand, options: WriteOptions): Promise<KvResult>;
   read(replica: NodeId, query: KvQuery, options: { readonly timeoutMs: number }): Promise<KvResult>;
-  /** Rejects as `propose` does. */
+  /** Opens a session at a replica. Rejects as `propose` does. */
   openSession(replica: NodeId, options: WriteOptions): Promise<SessionToken>;
-  /** Proposes as the session's next sequence; or retries the one that the token says is unanswered. */
+  /**
+   * Proposes a command with the session's next sequence number, or retries the one that the token lists as
+   * unanswered.
+   */
   proposeIn(
     replica: NodeId,
     token: SessionToken,
@@ -39,49 +42,59 @@ export interface ClientTarget {
 }
 
 export interface KvClientsOptions {
-  /** The world's own clock, not a replica's. */
+  /** The world's clock, which clock faults on replicas do not affect. */
   readonly clock: Clock;
   readonly random: Random;
   readonly spec: WorkloadSpec;
   readonly target: ClientTarget;
-  /** Makes those that the workload wants outside. Default: there are none. */
+  /**
+   * Creates an external client, for the client numbers that the workload makes external. If omitted, no
+   * client is external.
+   */
   readonly connect?: (client: number) => OutsideClient;
-  /** A new one by default. */
+  /** The history to record into. Default: a new one. */
   readonly history?: History;
 }
 
-/** The wait before a client asks again after a refusal without a hint. */
+/** The delay before a client retries after a refusal that has no leader hint. */
 const RETRY_MS = 20;
-/** So long after its timeout a client outside has ended an operation, on a machine with much else to do. */
+/**
+ * How long after its timeout an external client may take to finish an operation. It is generous, to allow for
+ * a busy host.
+ */
 const LATE_MS = 5000;
 
 /**
- * Concurrent clients of the key-value map. Each has at most one operation under way and starts the next
- * when its own schedule says so: load does not sink because answers are slow, up to that limit. A client
- * stays with the replica that last worked, follows a hint to the leader, and else tries the next one. An
- * attempt that surely had no effect is made again, as the same operation, until the timeout; one whose
- * outcome is unknown never is, since that could apply it twice; unless the clients use sessions: then a write is
- * retried under its sequence, at every replica in turn, until there is an answer. Every value is written at most once, so
- * that each read names the one write it saw.
+ * Concurrent clients of the key-value map.
  *
- * Clients outside do all that by themselves: what they say of an operation is its outcome.
+ * Each client has at most one operation in flight and follows its own schedule, so up to that limit slow
+ * responses do not reduce the load. A client stays with the replica that last worked, follows leader hints,
+ * and otherwise tries the next replica. An attempt that definitely had no effect is retried, as the same
+ * operation, until the timeout. An attempt with an unknown outcome is not retried, because it could be
+ * applied twice. With sessions, however, a write is retried with the same sequence number, at each replica in
+ * turn, until it gets a response. Each value is written at most once, so a read identifies the write that it
+ * saw.
  *
- * With `readsAt: all` guests come whenever somebody else than before acknowledged a write, and read it at all others.
+ * External clients handle routing and retries themselves, and the result that they return is recorded as the
+ * outcome.
  *
- * An overload brings guests, each with one operation: they come at their rate however many wait already, begin
- * where the last one was served, and go when they are refused as too many. How many are under way at a time is
- * bounded by the rate and the timeout alone.
+ * With `readsAt: all`, whenever a different replica than before acknowledges a write, one-shot clients read
+ * that key at all other replicas.
+ *
+ * An overload starts one-shot clients, each with a single operation, at a fixed rate regardless of how many
+ * are already waiting. Each starts at the replica where the previous one finished, and gives up if it is
+ * refused as overloaded. Only the rate and the timeout bound how many are in flight.
  */
 export class KvClients {
   readonly history: History;
   readonly #options: KvClientsOptions;
   readonly #clients: Client[] = [];
-  /** Those whose operation has not ended. */
+  /** The one-shot clients whose operation has not ended. */
   readonly #guests = new Set<Client>();
-  /** Of an overload. */
+  /** The numbers of the one-shot clients that an overload started. */
   readonly #offered = new Set<number>();
   #lastGuest: { number: number; replica: number };
-  /** Who acknowledged the last write. */
+  /** The position of the replica that acknowledged the last write. */
   #writesEndAt: number | null = null;
   readonly #calls: KvCalls;
   #startedAt = 0;
@@ -96,9 +109,13 @@ export class KvClients {
     this.history = options.history ?? new History();
   }
 
-  /** Begins; the first calls are spread over one interval. @throws Error when started before. */
+  /**
+   * Starts the clients, with their first calls spread over one interval.
+   *
+   * @throws Error if they were already started.
+   */
   start(): void {
-    if (this.#state !== 'new') throw new Error('these clients were started before; make new ones');
+    if (this.#state !== 'new') throw new Error('these clients were already started; create new ones');
     this.#state = 'running';
     const { clock, random, spec } = this.#options;
     this.#startedAt = clock.now();
@@ -125,7 +142,10 @@ export class KvClients {
     clock.setTimer(overload.atMs, () => this.#invite(overload, fromMs, fromMs));
   }
 
-  /** Starts no more operations; resolves when those under way have ended, at the latest by their timeout. */
+  /**
+   * Stops starting operations. Resolves once those in flight have ended, which is at the latest when they
+   * time out.
+   */
   stop(): Promise<void> {
     this.#state = 'stopping';
     const { clock, spec } = this.#options;
@@ -140,19 +160,22 @@ export class KvClients {
     });
   }
 
-  /** Operations under way. */
+  /** The number of operations in flight. */
   get running(): number {
     return this.#clients.filter((client) => client.operation !== null).length + this.#guests.size;
   }
 
-  /** So many writes are called at once, each by a guest of its own, and sent to this replica first. */
+  /**
+   * Starts this many concurrent writes, each from its own one-shot client, and sends them to this replica
+   * first.
+   */
   burst(writes: number, replica: NodeId): void {
     if (this.#state !== 'running') return;
     const at = this.#options.target.replicas().indexOf(replica);
     for (let write = 0; write < writes; write += 1) this.#receive('burst', at, this.#calls.drawWrite());
   }
 
-  /** The operations of an overload. */
+  /** The operations that an overload started. */
   get offered(): readonly Operation[] {
     return this.history.operations.filter(({ client }) => this.#offered.has(client));
   }
@@ -177,7 +200,10 @@ export class KvClients {
     this.#begin(guest, call);
   }
 
-  /** The guest that was due at `dueAt` comes now, and the next one when it is due, however this one fares. */
+  /**
+   * Starts the overload operation that was due at `dueAt`, and schedules the next one without waiting for the
+   * outcome.
+   */
   #invite(overload: OverloadSpec, fromMs: number, dueAt: number): void {
     if (this.#state !== 'running') return;
     const { clock, random } = this.#options;
@@ -191,12 +217,12 @@ export class KvClients {
 
   #scheduleNext(client: Client): void {
     const { clock, random, spec } = this.#options;
-    // Microseconds, so that short intervals keep their mean; half to one and a half of it, so that the
-    // clients do not march in step.
+    // Use microseconds, so that rounding does not distort short intervals. Vary the interval from 0.5 to 1.5
+    // times its mean, so that the clients do not run in lockstep.
     const meanUs = Math.ceil((spec.clients * 1_000_000) / spec.operationsPerSecond);
     client.dueAt += random.integer(Math.ceil(meanUs / 2), Math.ceil((meanUs * 3) / 2) + 1) / 1000;
     const now = clock.now();
-    // What was missed while an operation hung is not made up for in a burst.
+    // Do not catch up in a burst on the operations that were missed while one was hanging.
     if (client.dueAt < now) client.dueAt = now;
     client.timer = clock.setTimer(client.dueAt - now, () => this.#begin(client, this.#draw()));
   }
@@ -209,8 +235,8 @@ export class KvClients {
     const { clock, spec } = this.#options;
     const now = clock.now();
     const asked = (call.kind === 'read' ? spec.readsAt : spec.writesAt) ?? 'served';
-    const goesRound = asked !== 'served' && client.comesFor !== 'doubt';
-    // One step for both reasons: two at a time would pass every second replica by.
+    const goesRound = asked !== 'served' && client.comesFor !== 'cross-check';
+    // Advance only once even if both reasons apply, because advancing twice would skip every second replica.
     if (goesRound || client.wasLetDown) this.#moveOn(client);
     client.wasLetDown = false;
     const running: RunningOperation = {
@@ -234,14 +260,14 @@ export class KvClients {
     this.#attempt(client, running);
   }
 
-  /** Once: it makes its own attempts. */
+  /** Sends the operation through an external client, once, because that client does its own retries. */
   #ask(client: Client, outside: OutsideClient, running: RunningOperation): void {
     const { clock, spec } = this.#options;
     const { timeoutMs } = spec;
     const { call, id } = running.operation;
     client.timer = clock.setTimer(timeoutMs + LATE_MS, () => {
       throw new Error(
-        `client ${client.number} left operation ${id} without an outcome, ${LATE_MS} ms too long`,
+        `client ${client.number} has not finished operation ${id} ${LATE_MS} ms after its timeout`,
       );
     });
     const answer =
@@ -315,11 +341,11 @@ export class KvClients {
     running.isSent = true;
     const { nextSequence } = client.session;
     const retried = { ...client.session, nextSequence: nextSequence + 1, unanswered: [nextSequence] };
-    // Of attempts that surely had no effect the session need not know.
+    // Send the write as a retry only if an earlier attempt may have taken effect.
     return target.proposeIn(replica, running.isDoubtful ? retried : client.session, call, options);
   }
 
-  /** It never arrives: the client finds out by its timeout that it waits in vain. */
+  /** Randomly decides whether to drop a response, which the client then notices only through its timeout. */
   #losesAnswer(): boolean {
     const { random, spec } = this.#options;
     return spec.lostAnswersPerMille > 0 && random.integer(0, 1000) < spec.lostAnswersPerMille;
@@ -341,7 +367,7 @@ export class KvClients {
     this.#writesEndAt = replica;
     if (!isNew || this.#options.spec.readsAt !== 'all' || this.#state !== 'running') return;
     for (const other of this.#options.target.replicas().keys()) {
-      if (other !== replica) this.#receive('doubt', other, { kind: 'read', key });
+      if (other !== replica) this.#receive('cross-check', other, { kind: 'read', key });
     }
   }
 
@@ -358,7 +384,8 @@ export class KvClients {
     if (running.inSession) {
       this.#clearTimer(client);
       if (!harmless) running.isDoubtful = true;
-      // What the session was goes on in none: a write of unknown fate is not tried in another.
+      // A new session cannot deduplicate against the expired one, so a write with an unknown outcome is not
+      // retried in it.
       if (error instanceof SessionExpired) client.session = null;
     }
     if (!harmless && (!running.inSession || client.session === null)) {
@@ -369,7 +396,7 @@ export class KvClients {
     }
     const hinted = error instanceof NotLeader && error.leader ? error.leader.id : null;
     const known = hinted === null ? -1 : target.replicas().indexOf(hinted);
-    // A hint to the replica that gave it, or to the one just tried, would be a busy loop.
+    // Following a hint that names the replica just tried would be a busy loop.
     const follow = known >= 0 && known !== client.replica;
     if (follow) client.replica = known;
     else this.#moveOn(client);
@@ -390,7 +417,9 @@ export class KvClients {
     this.#end(client);
   }
 
-  /** Of an operation in a session, which else goes on until it is answered. */
+  /**
+   * Abandons a session write when the clients stop. It would otherwise be retried until it got a response.
+   */
   #giveUp(client: Client, running: RunningOperation): void {
     if (client.operation !== running) return;
     const now = this.#options.clock.now();
@@ -398,7 +427,7 @@ export class KvClients {
     if (running.isDoubtful || (running.attemptUnderWay && running.isSent))
       this.history.unknown(running.operation, error, now);
     else this.history.failed(running.operation, error, now);
-    // Whatever becomes of it, its sequence is spent.
+    // Discard the session, because the write may still take effect under its sequence number.
     client.session = null;
     this.#end(client);
   }
@@ -409,7 +438,7 @@ export class KvClients {
     if (client.comesFor !== null) {
       this.#guests.delete(client);
       if (client.wasLetDown) this.#moveOn(client);
-      if (client.comesFor !== 'doubt') this.#lastGuest.replica = client.replica;
+      if (client.comesFor !== 'cross-check') this.#lastGuest.replica = client.replica;
     }
     if (this.#state === 'running' && client.comesFor === null) this.#scheduleNext(client);
     if (this.#state === 'stopping') {
@@ -439,42 +468,56 @@ export class KvClients {
 
 interface Client {
   readonly number: number;
-  /** Position in the target's list. */
+  /** The position of the client's current replica in the target's list. */
   replica: number;
-  /** Its last operation came to nothing there: the next goes elsewhere. */
+  /**
+   * Whether the last operation timed out or had an unknown outcome, so that the next one goes to another
+   * replica.
+   */
   wasLetDown: boolean;
-  /** When its next operation was due by its schedule. */
+  /** When the next operation is due according to the client's schedule. */
   dueAt: number;
   operation: RunningOperation | null;
-  /** The next operation's start, or the timeout of the present one, in a session of its present attempt. */
+  /**
+   * The timer for the start of the next operation or for the timeout of the current one. In a session, the
+   * timeout applies to the current attempt.
+   */
   timer: TimerHandle | null;
-  /** Every sequence below its next was answered. null: none is open. */
+  /**
+   * The open session, or null if there is none. Every sequence number below its `nextSequence` has been
+   * answered.
+   */
   session: SessionToken | null;
-  /** null: it calls replicas itself. */
+  /** The external client to use, or null if this client calls replicas directly. */
   readonly outside: OutsideClient | null;
-  /** Of a guest, which goes after one operation. null: it stays. */
+  /** Why a one-shot client, which makes a single operation, was started. Null for a regular client. */
   readonly comesFor: Errand | null;
 }
 
-/** `doubt`: it asks one replica what another acknowledged. */
-type Errand = 'overload' | 'burst' | 'doubt';
+/**
+ * Why a one-shot client was started. `cross-check` reads from one replica a key that another replica has just
+ * acknowledged writing.
+ */
+type Errand = 'overload' | 'burst' | 'cross-check';
 
 interface RunningOperation {
   readonly operation: Operation;
   readonly deadline: number;
   attempt: number;
-  /** False between a refusal and the next attempt: then nothing of it can take effect. */
+  /**
+   * False between a refusal and the next attempt, when no attempt is in flight that could still take effect.
+   */
   attemptUnderWay: boolean;
   lastError: string | null;
-  /** It is retried until it is answered. */
+  /** Whether the operation is a write in a session, which is retried until it gets a response. */
   readonly inSession: boolean;
-  /** The present attempt has a session and sent the write. */
+  /** Whether the current attempt has a session and has sent the write. */
   isSent: boolean;
-  /** An attempt may have had an effect. */
+  /** Whether an earlier attempt may have taken effect. */
   isDoubtful: boolean;
 }
 
-/** Whether one was opened or not, the write was not sent. */
+/** The attempt failed before the write was sent, whether or not a session was opened. */
 class NoSession extends Error {
   override readonly name = 'NoSession';
   readonly outcomeKnown = true;
@@ -491,7 +534,7 @@ function nameOf(error: unknown): string {
 function requireSpec(spec: WorkloadSpec): void {
   const positive = (name: string, value: number): void => {
     if (!Number.isSafeInteger(value) || value < 1) {
-      throw new RangeError(`workload: ${name} must be a whole number of at least 1, not ${value}`);
+      throw new RangeError(`workload: ${name} must be an integer of at least 1, not ${value}`);
     }
   };
   positive('clients', spec.clients);

@@ -1,20 +1,26 @@
 import type { Index } from '../../src/raft/log/entry.ts';
 
-/** The whole state of a key-value map: what it holds, and the digest of how it came about. */
+/**
+ * The complete state of the key-value map: its contents, and the chained digest of the commands that produced
+ * them.
+ */
 export interface KvSnapshot {
   readonly appliedIndex: Index;
-  /** The two lanes of the chained digest, so that a restored map goes on with the same chain. */
+  /**
+   * `high` and `low` are the two halves of the chained digest, which let a restored map continue the same
+   * chain.
+   */
   readonly high: number;
   readonly low: number;
   readonly values: readonly (readonly [key: string, value: number])[];
 }
 
-/** Keys in one chunk: few, so that even the lab's small states are several chunks. */
+/** The number of keys per chunk. It is low, so that even the lab's small states span several chunks. */
 const KEYS_PER_CHUNK = 16;
 
 /**
- * Lines of JSON: one that says how many keys follow, and one a key, in the order of the keys. Encoded
- * while it is read; `snapshot` must not change meanwhile.
+ * Encodes a snapshot as JSON lines: a header with the number of keys, then one line per key in sorted order.
+ * Encoding is lazy, so the snapshot must not change during iteration.
  */
 export function* encodeKvSnapshot({ appliedIndex, high, low, values }: KvSnapshot): Iterable<Uint8Array> {
   const sorted = [...values].sort(([a], [b]) => (a < b ? -1 : 1));
@@ -25,7 +31,11 @@ export function* encodeKvSnapshot({ appliedIndex, high, low, values }: KvSnapsho
   }
 }
 
-/** Takes chunks of any size. @throws Error when they are not what `encodeKvSnapshot` gives. */
+/**
+ * Decodes a snapshot from chunks of any size.
+ *
+ * @throws Error if the bytes are not in the format of `encodeKvSnapshot`.
+ */
 export async function decodeKvSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<KvSnapshot> {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   let text = '';
@@ -35,11 +45,12 @@ export async function decodeKvSnapshot(chunks: AsyncIterable<Uint8Array>): Promi
   const { appliedIndex, high, low, keys } = JSON.parse(head) as Record<string, unknown>;
   const last = lines.pop();
   if (!isWhole(appliedIndex) || !isWhole(high) || !isWhole(low) || keys !== lines.length || last !== '') {
-    throw new Error(`no snapshot of a key-value map: ${lines.length} keys after ${head}`);
+    throw new Error(`invalid snapshot of a key-value map: ${lines.length} keys after the header ${head}`);
   }
   const values = lines.map((line): [string, number] => {
     const [key, value] = JSON.parse(line) as unknown[];
-    if (typeof key !== 'string' || !isWhole(value)) throw new Error(`no key and value: ${line}`);
+    if (typeof key !== 'string' || !isWhole(value))
+      throw new Error(`invalid key-value pair in a snapshot: ${line}`);
     return [key, value];
   });
   return { appliedIndex, high, low, values };

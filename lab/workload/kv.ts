@@ -5,16 +5,17 @@ import { digestValue, mixNumber, mixString, startDigest } from './digest.ts';
 import type { KvCall, KvResult } from './history.ts';
 import { decodeKvSnapshot, encodeKvSnapshot } from './kv-snapshot.ts';
 
-/** What goes through the log. */
+/** A command, which is replicated through the log. */
 export type KvCommand = Exclude<KvCall, { kind: 'read' }>;
-/** What is asked of the present state. */
+/** A read-only query against the current state. */
 export type KvQuery = Extract<KvCall, { kind: 'read' }>;
 
 /**
  * The lab's replicated map from strings to numbers. It keeps two running digests: one chained over every
- * effect since entry 1, and one of what the map holds. Two replicas that applied the same index have both the
- * same, or their states differ. A snapshot carries the chain, for nothing else could tell it; of the content it
- * says nothing, so that what was restored is judged by the pairs that came.
+ * command since entry 1, and one of the map's contents. If two replicas at the same applied index differ in
+ * either digest, their states have diverged. A snapshot includes the chained digest, which cannot be
+ * recomputed. It omits the content digest, so that a restored state is checked against the pairs that
+ * actually arrived.
  */
 export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvResult> {
   #values = new Map<string, number>();
@@ -22,17 +23,17 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
   #content = new ContentDigest();
   #appliedIndex: Index = 0;
 
-  /** The index of the last command applied; entries that are no commands do not reach a state machine. */
+  /** The index of the last applied command. Entries that are not commands never reach the state machine. */
   get appliedIndex(): Index {
     return this.#appliedIndex;
   }
 
-  /** Of all effects so far, a safe integer. */
+  /** The chained digest of all commands applied so far, as a safe integer. */
   get digest(): number {
     return digestValue(this.#digest);
   }
 
-  /** Of what the map holds now, a safe integer. */
+  /** The digest of the map's current contents, as a safe integer. */
   get content(): number {
     return this.#content.value;
   }
@@ -41,7 +42,10 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
     return this.#values.size;
   }
 
-  /** @throws TypeError when the command is none of ours: bytes were changed, or another codec was used. */
+  /**
+   * @throws TypeError if the command is not a `KvCommand`, which means that its bytes were corrupted or
+   *   another codec was used.
+   */
   apply(command: KvCommand, meta: ApplyMeta): KvResult {
     requireCommand(command, meta);
     this.#appliedIndex = meta.index;
@@ -64,13 +68,16 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
     return { kind: 'read', value: this.#get(query.key) };
   }
 
-  /** Equal states give equal bytes, whatever the order in which they came about. */
+  /**
+   * Returns a snapshot. Equal states produce equal bytes, regardless of the order in which the keys were
+   * inserted.
+   */
   snapshot(): Iterable<Uint8Array> {
     const { high, low } = this.#digest;
     return encodeKvSnapshot({ appliedIndex: this.#appliedIndex, high, low, values: [...this.#values] });
   }
 
-  /** @throws Error when the bytes are no such snapshot; the state is then as before. */
+  /** @throws Error if the bytes are not a valid snapshot. The state is then unchanged. */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { appliedIndex, high, low, values } = await decodeKvSnapshot(chunks);
     this.#appliedIndex = appliedIndex;
@@ -86,7 +93,9 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
   }
 }
 
-/** Whether a decoded value has the shape of a command; what comes out of a log is parsed, not trusted. */
+/**
+ * Whether a decoded value has the shape of a command. Values read from the log are validated, not trusted.
+ */
 export function isKvCommand(value: unknown): value is KvCommand {
   if (typeof value !== 'object' || value === null) return false;
   const { kind, key, value: written, expected } = value as Record<string, unknown>;
@@ -97,7 +106,7 @@ export function isKvCommand(value: unknown): value is KvCommand {
 function requireCommand(command: unknown, meta: ApplyMeta): asserts command is KvCommand {
   if (!isKvCommand(command)) {
     throw new TypeError(
-      `entry ${meta.index} of term ${meta.term} is no command of the key-value workload: ${JSON.stringify(command)}`,
+      `entry ${meta.index} of term ${meta.term} is not a command of the key-value workload: ${JSON.stringify(command)}`,
     );
   }
 }

@@ -1,6 +1,9 @@
 import type { Operation } from './history.ts';
 
-/** Of what was acknowledged, from the call to the answer; milliseconds. 0 where nothing was. */
+/**
+ * The latencies of acknowledged operations, from call to response, in milliseconds. They are 0 if no
+ * operation was acknowledged.
+ */
 export interface Latencies {
   readonly medianMs: number;
   readonly p99Ms: number;

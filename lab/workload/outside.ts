@@ -5,8 +5,8 @@ import type { KvResult } from './history.ts';
 import type { KvCommand, KvQuery } from './kv.ts';
 
 /**
- * A client that is no member, and finds its way by itself: it tries again until there is an answer or time is up, as
- * `kontiki/client` does.
+ * A client that is not a cluster member and does its own routing. Like `kontiki/client`, it retries until it
+ * gets a response or times out.
  */
 export interface OutsideClient {
   propose(command: KvCommand, options: { readonly timeoutMs: number }): Promise<KvResult>;
@@ -14,10 +14,16 @@ export interface OutsideClient {
   close(): Promise<void>;
 }
 
-/** A machine that lost its power ends no connection: three questions have no answer, and the first waits for its turn. */
+/**
+ * How long an external client takes to notice that a machine has lost power, which closes no connections: up
+ * to one interval until the first keep-alive probe, then three unanswered probes.
+ */
 export const noticesWithinMs: number = 4 * dialTiming.keepAliveMs;
 
-/** Those that come for one operation, with numbers after the others, never are. */
+/**
+ * Whether the client with this number is an external client. One-shot clients, which are numbered after the
+ * regular ones, never are.
+ */
 export function isOutside(client: number, { clients, outside = 'none' }: WorkloadSpec): boolean {
   return client < clients && (outside === 'all' || (outside === 'half' && client % 2 === 0));
 }
@@ -26,14 +32,19 @@ export function hasOutside({ outside = 'none' }: WorkloadSpec): boolean {
   return outside !== 'none';
 }
 
-/** The machine beside which such a client stands: it shares its links, so that partitions divide clients too. */
+/**
+ * Returns the machine whose network links an external client shares, so that partitions separate clients too.
+ */
 export function placeOf(client: number, machines: readonly NodeId[]): NodeId {
   const machine = machines[client % machines.length];
   if (machine === undefined) throw new Error('there are no machines');
   return machine;
 }
 
-/** Where all clients of a workload stand; empty: some reach every machine. */
+/**
+ * Returns the machine whose links each client shares, if all clients are external. Returns an empty array if
+ * some clients can reach every machine directly.
+ */
 export function placesOfAll(workload: WorkloadSpec, machines: readonly NodeId[]): NodeId[] {
   const clients = Array.from({ length: workload.clients }, (_, client) => client);
   const areOutside = clients.every((client) => isOutside(client, workload));

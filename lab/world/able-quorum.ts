@@ -2,26 +2,42 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Configuration, Member } from '../../src/raft/membership/configuration.ts';
 import { isQuorum, pairOf } from '../checkers/quorums.ts';
 
-/** A cluster as far as somebody outside can tell what works. */
+/** The health of a cluster's members and links, as seen by an outside observer. */
 export interface Soundness {
-  /** By which its members may go, the latest last: those after it are not committed. Empty before the first leader. */
+  /**
+   * The configurations that members may currently be using, oldest first. Only the first can be known to be
+   * committed. Empty until the first leader is elected.
+   */
   readonly configurations: readonly Configuration[];
-  /** Whether that very pair runs there, where its leader looks for it, and its process, disk, clocks and state machine are sound. */
+  /**
+   * Whether this exact member (id and incarnation) is running at its listed address, with no fault active on
+   * its process, disk, clocks or state machine.
+   */
   isSound(member: Member): boolean;
-  /** Whether a replica would look for that member there, by its own log. */
+  /**
+   * Whether replica `one` would use the member's current address, according to the configuration in its own
+   * log.
+   */
   looksFor(one: NodeId, member: Member): boolean;
-  /** Whoever leads applies slowly or not at all, and has ten election timeouts before it hands over. */
+  /**
+   * Whether the leader's state machine is slow or hung. Such a leader may wait ten election timeouts before
+   * it transfers leadership.
+   */
   readonly leaderAppliesSlowly: boolean;
-  /** Whether messages pass both ways, in time and nearly all. */
+  /** Whether messages pass in both directions between the two machines, with low latency and little loss. */
   connects(one: NodeId, other: NodeId): boolean;
 }
 
 /**
- * Members that could decide and serve without anybody else, since all of them are sound and hear each other, and beside them who
- * else is sound; null: there may be none. Not every such set is found in a network that is cut in many places. Nor does one count
- * that more learners cannot hear: clients may ask all of those first, and each keeps them waiting.
+ * Looks for a quorum of healthy, fully connected members, which should be able to commit and serve clients on
+ * its own. Returns a description of the quorum followed by all healthy members, or null if none was found.
  *
- * @param places - the machines beside which clients stand, where those share their links: somebody has to reach the members.
+ * The search is greedy, so it can miss a quorum in a network with many partitions. A quorum is also rejected
+ * if it is smaller than the number of learners cut off from it: clients may try all of those learners first,
+ * and wait at each.
+ *
+ * @param clientMachines - The machines whose links the clients share, if any. At least one must reach every
+ *   member of the quorum.
  */
 export function ableQuorum(cluster: Soundness, places: readonly NodeId[] = []): string | null {
   const { configurations } = cluster;
@@ -30,7 +46,7 @@ export function ableQuorum(cluster: Soundness, places: readonly NodeId[] = []): 
   const { voters, outgoing } = latest;
   const members = new Map([...voters, ...outgoing].map((member) => [pairOf(member), member]));
   const sound = [...members.values()].filter((member) => cluster.isSound(member));
-  // One that moved is looked for where it was by whoever missed that.
+  // A replica that missed a member's change of address still uses the old address.
   const meet = (one: Member, other: Member): boolean =>
     cluster.connects(one.id, other.id) && cluster.looksFor(one.id, other) && cluster.looksFor(other.id, one);
   for (const first of sound) {

@@ -2,7 +2,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import { type Configuration, members } from '../../src/raft/membership/configuration.ts';
 import type { Machine } from './machine.ts';
 
-/** A cluster whose members are to come to the same. */
+/** A cluster whose members are expected to converge on the same log and applied index. */
 export interface Agreeing {
   readonly members: readonly NodeId[];
   readonly configuration: Configuration | null;
@@ -10,7 +10,10 @@ export interface Agreeing {
   machine(id: NodeId): Pick<Machine, 'node'>;
 }
 
-/** Every listed member runs, as the very pair that is listed, and all hold and applied the same. */
+/**
+ * Whether every member of the committed configuration is running with its listed incarnation, has the same
+ * last index, and has applied its entire log.
+ */
 export function allAgree(cluster: Agreeing): boolean {
   const configuration = cluster.settled();
   if (configuration === null) return false;
@@ -28,7 +31,7 @@ export function allAgree(cluster: Agreeing): boolean {
   );
 }
 
-/** How far each member is, in words. */
+/** Describes how far each member has applied its log, for a violation message. */
 export function describeMembers(cluster: Agreeing): string {
   const applied = cluster.members.map((id) => {
     const status = cluster.machine(id).node?.status();

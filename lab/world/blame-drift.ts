@@ -4,8 +4,9 @@ import { driftPerMille } from '../scenario/lease-checks.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 
 /**
- * Says why a read by a lease was stale, where the clocks can be blamed: the lease stands on a bound that one of
- * them did not keep (dissertation 6.4.1). Where all kept it, the finding stays as it is: then it is a bug.
+ * Adds an explanation to a stale lease read if a clock fault can account for it: leases rely on a bound on
+ * clock drift (dissertation 6.4.1). If every clock stayed within the bound, the violation is a real bug and
+ * is returned unchanged.
  */
 export function blameDrift(
   found: Violation,
@@ -20,8 +21,8 @@ export function blameDrift(
   if (worst === undefined || struck.length === 0) return found;
   const declared = (clockDriftPerMille ?? 0) / 10;
   const why =
-    `a lease was taken for valid after another leader had been elected: the clock fault of line ${worst.line} ` +
-    `made clocks (of ${[...new Set(struck)].sort().join(', ')}) drift by ${driftPerMille(worst) / 10}%, ` +
-    `and the replicas were told ${declared}% at most`;
+    `a lease was treated as valid after another leader had been elected: the clock fault on line ${worst.line} ` +
+    `made the clocks of ${[...new Set(struck)].sort().join(', ')} drift by ${driftPerMille(worst) / 10}%, ` +
+    `but the replicas were configured for at most ${declared}%`;
   return { ...found, sentence: `${found.sentence}; ${why}` };
 }

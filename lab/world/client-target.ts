@@ -6,7 +6,7 @@ import type { KvResult } from '../workload/history.ts';
 import type { KvCommand, KvQuery } from '../workload/kv.ts';
 import type { ClientTarget, WriteOptions } from '../workload/kv-clients.ts';
 
-/** A replica as clients of the key-value workload use it. */
+/** The methods of a replica that the clients of the key-value workload call. */
 export interface ServingNode {
   propose(command: KvCommand, options: WriteOptions): Promise<KvResult>;
   read(
@@ -22,13 +22,15 @@ export interface ServingSession {
   retry(command: KvCommand, options: WriteOptions): Promise<KvResult>;
 }
 
-/** Machines that clients call over connections, which break when a process dies. */
+/**
+ * A set of machines that clients call over connections. A connection breaks when the machine's process dies.
+ */
 export interface ServingCluster {
   readonly machineIds: readonly NodeId[];
   machine(id: NodeId): { call<T>(make: (node: ServingNode) => Promise<T>): Promise<T> | null };
 }
 
-/** The cluster as the clients of the key-value workload reach it. */
+/** Adapts a cluster to the interface that the clients of the key-value workload use. */
 export function clientTarget(cluster: ServingCluster, consistency: ReadConsistency): ClientTarget {
   const refused = (): Promise<never> => Promise.reject(new NotLeader(null));
   return {

@@ -13,9 +13,9 @@ import { Operator } from './operator.ts';
 import { Supervisor } from './supervisor.ts';
 import type { Link, LinkTrouble, OrderedChange, World } from './world.ts';
 
-/** The links between the machines. */
-export interface Links extends Pick<World, 'cut' | 'flap' | 'trouble'> {
-  /** Whether messages pass in time, and nearly all of them. */
+/** The network links between the machines. */
+export interface Links extends Pick<World, 'cut' | 'flap' | 'degrade'> {
+  /** Whether the link delivers nearly all messages, within the given latency. */
   isSound(link: Link, latencyMaxMs: number): boolean;
 }
 
@@ -25,21 +25,30 @@ export interface ClusterOptions<AnyMachine extends Machine> {
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
   readonly links: Links;
   readonly build: (id: NodeId, hooks: MachineHooks) => AnyMachine;
-  /** Called with everything that happens, once the cluster has taken note of it. */
+  /** Called with every observation from a replica, after the cluster has updated its own view. */
   readonly observe: (replica: NodeId, observation: Observation) => void;
-  /** Called with what befalls a machine from outside. */
+  /** Called when a fault crashes a machine, wipes its disk or causes bit rot on it. */
   readonly befalls: (happened: Exclude<WorldObservation, { readonly kind: 'replica' }>) => void;
-  /** A change of the membership that did not come about in time, or a false answer to who asked for it. */
+  /**
+   * Called with a violation: a membership change or a close took too long, or a replica gave the operator a
+   * wrong answer.
+   */
   readonly found: (violation: Violation) => void;
-  /** A hand-over failed in a way that the manual does not tell of. */
+  /** Called when a leadership transfer fails with an undocumented error. */
   readonly failed: (error: unknown, what: string) => void;
 }
 
 const MEMBERSHIP_WITHIN_MS = 20_000;
-/** Beside the time in which a leader hands over: after 10 s what does not end is left behind. */
+/**
+ * The time a replica may take to close, not counting its leadership transfer. After 10 s, `close()` abandons
+ * anything that has not finished.
+ */
 const CLOSES_WITHIN_MS = 12_000;
 
-/** Replicas on machines in one network, and what faults can do to them, in any world. */
+/**
+ * A set of replicas on networked machines, with the operations that faults perform on them. Shared by the
+ * simulated world and the world of real processes.
+ */
 export class Cluster<AnyMachine extends Machine> implements World {
   static readonly membership = 'membership';
   static readonly membershipWithin = 'membership-within';
@@ -51,11 +60,14 @@ export class Cluster<AnyMachine extends Machine> implements World {
   readonly #supervisor: Supervisor;
   readonly #founders: readonly NodeId[];
   readonly #view: GroupView;
-  /** Those that were removed and taken in again, as another server: a leader may have heard both. */
+  /**
+   * Ids that were removed and later added again as a new server. A leader may have heard from both
+   * incarnations.
+   */
   readonly #returned = new Set<NodeId>();
-  /** Those that an operator asked for, and that are not let in for good. */
+  /** Ids that the operator is adding and whose membership change has not finished. */
   readonly #joining = new Set<NodeId>();
-  /** Those whose promises ever rotted. */
+  /** Machines whose durable Raft state (term, vote, acknowledgements) has ever been hit by bit rot. */
   readonly #promisesRotted = new Set<NodeId>();
 
   constructor(options: ClusterOptions<AnyMachine>) {
@@ -114,7 +126,7 @@ export class Cluster<AnyMachine extends Machine> implements World {
     });
   }
 
-  /** Of the world's own time. */
+  /** The current time on the world's clock. */
   get nowMs(): number {
     return this.#options.nowMs();
   }
@@ -143,7 +155,7 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return this.#view.members;
   }
 
-  /** The founders; spares wait until they are taken in. */
+  /** Starts the members that bootstrap the cluster. Spare machines stay down until they are added. */
   start(): void {
     for (const id of this.#founders) this.machine(id).start();
   }
@@ -162,16 +174,21 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return this.#view.termLedBy(id);
   }
 
-  /** What the leader knows to be committed, if no change is under way; else null. */
+  /**
+   * Returns the leader's committed configuration, or null if there is no leader or a membership change is in
+   * progress.
+   */
   settled(): Configuration | null {
     const leader = this.leader();
     return leader === null ? null : settledConfiguration(this.machine(leader));
   }
 
   /**
-   * Whether a replica may stop for this reason: it was told to close, the lab made its state machine throw, an operator removed
-   * it or may have to try again to add it (docs/errors.md), or what it had promised rotted, so that it is another server from
-   * its next start on.
+   * Whether it is legitimate for a replica to stop with this error. It is legitimate if:
+   * - the replica was asked to close;
+   * - the lab made its state machine throw;
+   * - the operator removed it, or is adding it and may have to retry (docs/errors.md);
+   * - its durable Raft state rotted, so that it becomes a new server at its next start.
    */
   mayStop(machine: NodeId, error: unknown): boolean {
     if (error === null) return this.#supervisor.isClosing(machine);
@@ -180,7 +197,10 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return error instanceof Retired && this.#promisesRotted.has(machine);
   }
 
-  /** What it means for a run that a replica stopped; null: nothing, or it did not. */
+  /**
+   * Returns a violation if the observation shows a replica stopping without a legitimate reason, and null
+   * otherwise.
+   */
   unexpectedStop(machine: NodeId, observation: Observation): Violation | null {
     if (observation.kind !== 'stopped' || this.mayStop(machine, observation.error)) return null;
     const { error } = observation;
@@ -202,7 +222,10 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return leader !== null && !this.machine(leader).appliesInTime;
   }
 
-  /** A quarter of an election timeout each way leaves time for an answer, and for a second try. */
+  /**
+   * Whether both directions are healthy. A latency of up to a quarter of the election timeout each way leaves
+   * time for a response and one retry.
+   */
   connects(one: NodeId, other: NodeId): boolean {
     const latencyMaxMs = this.#options.scenario.cluster.electionTimeout.fromMs / 4;
     return [
@@ -223,8 +246,8 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return this.#options.links.flap(links, turn);
   }
 
-  trouble(links: readonly Link[], trouble: LinkTrouble): () => void {
-    return this.#options.links.trouble(links, trouble);
+  degrade(links: readonly Link[], trouble: LinkTrouble): () => void {
+    return this.#options.links.degrade(links, trouble);
   }
 
   failDisk(replica: NodeId, operation: DiskOperation, times: number): void {
@@ -243,7 +266,10 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return this.machine(replica).fillDisk(bytesLeft);
   }
 
-  /** No disk rots while it may hold the only copy of how its cluster was founded: then there is none to mend it from. */
+  /**
+   * Causes bit rot on a replica's disk. Does nothing before the first commit in a cluster of several members:
+   * the disk may hold the only copy of the bootstrap entry, which could not be repaired.
+   */
   rotDisk(replica: NodeId, what: RottenFiles, places: number | 'all'): void {
     if (this.#founders.length > 1 && !this.#view.hasCommitted) return;
     const hit = this.machine(replica).rotDisk(what, places);
@@ -267,7 +293,7 @@ export class Cluster<AnyMachine extends Machine> implements World {
   handOver(replica: NodeId): void {
     const leader = this.leader();
     const asked = leader === null ? null : askToHandOver(this.machine(leader), replica);
-    asked?.catch((error: unknown) => this.#options.failed(error, `a hand-over to ${replica}`));
+    asked?.catch((error: unknown) => this.#options.failed(error, `a leadership transfer to ${replica}`));
   }
 
   jumpClock(replica: NodeId, byMs: number): void {
@@ -288,13 +314,16 @@ export class Cluster<AnyMachine extends Machine> implements World {
   wipe(replica: NodeId, { joins } = { joins: false }): void {
     this.crash(replica, { power: false });
     this.machine(replica).wipeDisk();
-    // Nobody is told to join where nobody else has anything of a cluster.
+    // Switch the replica to joining only if another member has a log, and so a cluster to join.
     const hasBegun = (id: NodeId): boolean => (this.machine(id).node?.status().lastIndex ?? 0) > 0;
     if (joins && this.members.some((id) => id !== replica && hasBegun(id))) this.#joinMembers(replica);
     this.#options.befalls({ atMs: this.nowMs, replica, kind: 'wiped' });
   }
 
-  /** Whoever gives it its new address says who is there by then. */
+  /**
+   * Gives a replica a new address. Like a real operator, it also gives the replica the current members as
+   * seeds.
+   */
   move(replica: NodeId): void {
     this.machine(replica).move();
     if (this.configuration !== null) this.#joinMembers(replica);
@@ -322,7 +351,8 @@ export class Cluster<AnyMachine extends Machine> implements World {
 
   changeMembership(change: OrderedChange, onOver: () => void): void {
     for (const id of newcomersOf(change)) {
-      // The directory of who was removed is of no use any more (docs/identity.md), and its old flags name who may have left.
+      // A removed replica's directory cannot be reused (docs/identity.md), and its old seeds may have left
+      // the cluster.
       if (this.#supervisor.takeBack(id)) {
         this.wipe(id);
         this.machine(id).enterBy(() => ({ seeds: this.replicas }));
@@ -356,26 +386,35 @@ export class Cluster<AnyMachine extends Machine> implements World {
     this.machine(replica).enterBy(() => ({ seeds: this.members.filter((id) => id !== replica) }));
   }
 
-  /** Whoever comes later knows those who are members then. */
+  /**
+   * Initial members bootstrap the cluster. A machine that starts later joins, with the current voters as
+   * seeds.
+   */
   #flagsOf(id: NodeId): EntryFlags {
     return this.#founders.includes(id) ? { members: this.#founders } : { seeds: this.replicas };
   }
 
-  /** Of who came back; undefined: the id says enough, or its first start is under way. */
+  /**
+   * Returns the incarnation of a replica that was removed and added again. Returns undefined if the id alone
+   * is unambiguous, or if the replica is still starting.
+   */
   #incarnationOf(id: NodeId): string | undefined {
     return this.#returned.has(id) ? this.machine(id).node?.status().incarnation : undefined;
   }
 
   #onObservation(replica: NodeId, observation: Observation): void {
     this.#view.observe(replica, observation);
-    // In an event of its own, so that the replica may say the rest.
+    // Restart in a separate event, so that the replica can first emit its remaining observations.
     if (observation.kind === 'stopped' && this.#startsAnew(replica, observation.error)) {
       this.#options.schedule(0, `${replica} ends`, () => this.#supervisor.startAnew(replica));
     }
     this.#options.observe(replica, observation);
   }
 
-  /** It says that its process has to start again, because of a fault or of a change that came to nothing. */
+  /**
+   * Whether the replica stopped with an expected error that requires a process restart: one caused by a fault
+   * or by an abandoned membership change.
+   */
   #startsAnew(machine: NodeId, error: unknown): boolean {
     const saysSo =
       error instanceof StateMachineFailed ||

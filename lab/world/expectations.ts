@@ -8,12 +8,17 @@ import { Cluster } from './cluster.ts';
 
 export const staleRead = 'stale-read';
 
-/** What is judged besides what the checkers watch. */
+/**
+ * Lists the properties that the run itself checks for this scenario, in addition to those of the checkers.
+ */
 export function expectationsOf({ expect, timeline }: Scenario): { name: string; property: string }[] {
   return [
     { name: 'no-failure', property: 'No replica stops by itself, and nothing throws unexpectedly.' },
-    { name: serves, property: 'While a quorum is sound and connected, clients are served, faults or none.' },
-    { name: nothingShown, property: 'Clients are served, and every fault has somebody to strike.' },
+    {
+      name: serves,
+      property: 'While a quorum is healthy and connected, clients are served, even during faults.',
+    },
+    { name: nothingShown, property: 'Clients are served, and every fault has a target to affect.' },
     {
       name: 'recovery-within',
       property: `Within ${expect.recoveryWithinMs} ms after the last fault clients are served, and all replicas agree.`,
@@ -22,7 +27,7 @@ export function expectationsOf({ expect, timeline }: Scenario): { name: string; 
       ? [
           {
             name: Cluster.closes,
-            property: 'A replica that is told to close does so in time, and its process ends.',
+            property: 'A replica that is asked to close does so in time, and its process exits.',
           },
         ]
       : []),
@@ -31,11 +36,11 @@ export function expectationsOf({ expect, timeline }: Scenario): { name: string; 
           {
             name: Cluster.membership,
             property:
-              'A change of the membership that is called done is so and committed; none is refused in vain.',
+              'A membership change that is reported as complete is applied and committed, and no valid change is refused.',
           },
           {
             name: Cluster.membershipWithin,
-            property: 'What an operator asks of the membership is so in time.',
+            property: 'Every membership change that the operator requests completes in time.',
           },
         ]
       : []),
@@ -44,7 +49,7 @@ export function expectationsOf({ expect, timeline }: Scenario): { name: string; 
       : [
           {
             name: LeadershipBounds.newLeader,
-            property: `A majority without its leader has a new one within ${expect.newLeaderWithinMs} ms.`,
+            property: `A majority that loses its leader elects a new one within ${expect.newLeaderWithinMs} ms.`,
           },
         ]),
     ...(expect.stepDownWithinMs === null
@@ -56,14 +61,19 @@ export function expectationsOf({ expect, timeline }: Scenario): { name: string; 
           },
         ]),
     ...(expect.staleRead
-      ? [{ name: staleRead, property: 'A clock beyond the declared drift makes a read by a lease stale.' }]
+      ? [
+          {
+            name: staleRead,
+            property: 'A clock that drifts beyond the configured bound causes a stale lease read.',
+          },
+        ]
       : []),
     ...(expect.settlesWithinMs === null
       ? []
       : [
           {
             name: settling,
-            property: `Within ${expect.settlesWithinMs} ms after each change of the faults one leader stays and serves, while they last.`,
+            property: `Within ${expect.settlesWithinMs} ms after a fault starts or ends, one leader is stable and serves clients until the faults change again.`,
           },
         ]),
     ...(expect.overloadRefused
@@ -71,7 +81,7 @@ export function expectationsOf({ expect, timeline }: Scenario): { name: string; 
           {
             name: overloadRefused,
             property:
-              'Of too much that is asked a part is refused as overloaded, at once, and the rest served.',
+              'Under overload, some requests are refused immediately as overloaded and the rest are served.',
           },
         ]
       : []),

@@ -3,7 +3,7 @@ import { type NodeId, sameMember } from '../../src/raft/identity.ts';
 import { type Configuration, type Member, members } from '../../src/raft/membership/configuration.ts';
 import type { RaftState } from '../../src/raft/state.ts';
 
-/** A leadership as somebody outside sees it begin. */
+/** The start of one replica's leadership, as seen by an outside observer. */
 export interface Leadership {
   readonly atMs: number;
   readonly replica: NodeId;
@@ -17,23 +17,26 @@ export interface GroupViewOptions {
   readonly isRunning: (machine: NodeId) => boolean;
 }
 
-/** The replicas of one log as somebody outside sees them: who leads, and who is a member by what the latest leader goes by. */
+/**
+ * An outside observer's view of one Raft group: the current leader, and the members according to the latest
+ * leader's configuration.
+ */
 export class GroupView {
-  /** Every leadership so far, in order of their beginnings. */
+  /** Every leadership so far, in the order they began. */
   readonly leaderships: Leadership[] = [];
-  /** A quorum holds the beginning of the log. */
+  /** Whether any entry has been committed, so that a quorum holds the start of the log. */
   hasCommitted = false;
   readonly #options: GroupViewOptions;
-  /** The term each replica leads, as of its last step. */
+  /** The term in which each replica is leader, as of its last step. */
   readonly #leads = new Map<NodeId, number>();
-  /** What the latest leader goes by; null before the first. */
+  /** The configurations of the latest leader. Null until the first leader is elected. */
   #inForce: {
     readonly term: number;
     readonly configuration: Configuration;
     readonly configurations: readonly Configuration[];
   } | null = null;
   #voters: readonly NodeId[];
-  /** The latest that each replica has in its log. */
+  /** The latest configuration in each replica's own log. */
   readonly #ownConfigurations = new Map<NodeId, Configuration>();
 
   constructor(options: GroupViewOptions) {
@@ -41,7 +44,7 @@ export class GroupView {
     this.#voters = options.founders;
   }
 
-  /** The voters by the configuration that the latest leader goes by. */
+  /** The voters in the latest leader's configuration. */
   get replicas(): readonly NodeId[] {
     return this.#voters;
   }
@@ -51,24 +54,27 @@ export class GroupView {
     return learners.filter((id) => !this.#voters.includes(id));
   }
 
-  /** Of the configuration that the latest leader goes by; null before the first. */
+  /** The latest leader's configuration, or null until the first leader is elected. */
   get configuration(): Configuration | null {
     return this.#inForce?.configuration ?? null;
   }
 
-  /** Those that members may go by, the latest last. */
+  /** The configurations that members may currently be using, oldest first. */
   get configurations(): readonly Configuration[] {
     return this.#inForce?.configurations ?? [];
   }
 
-  /** Every member, learners and those who are about to leave included, in the cluster's order. */
+  /** Every member in machine order, including learners and outgoing voters. */
   get members(): readonly NodeId[] {
     return this.#inForce === null
       ? this.#options.founders
       : this.#inOrder(members(this.#inForce.configuration));
   }
 
-  /** Whoever is about to leave is asked until that is committed: others may not have heard of it. */
+  /**
+   * Whether the cluster may still need this replica. A member that is being removed is needed until the
+   * removal is committed, because other members may not have received the new configuration.
+   */
   mayDecide(id: NodeId): boolean {
     const isListed = (configuration: Configuration): boolean =>
       members(configuration).some((one) => one.id === id);
@@ -77,7 +83,10 @@ export class GroupView {
       : this.#inForce.configurations.some(isListed);
   }
 
-  /** Whether a replica would look for that member there, by its own log. */
+  /**
+   * Whether replica `one` would use the member's current address, according to the configuration in its own
+   * log.
+   */
   looksFor(one: NodeId, member: Member): boolean {
     const own = this.#ownConfigurations.get(one);
     if (own === undefined) return true;
@@ -86,7 +95,7 @@ export class GroupView {
     return ![own.voters, own.outgoing, own.learners].some((set) => set.some(isElsewhere));
   }
 
-  /** The replica that leads in the highest term and runs; null when none does. */
+  /** Returns the running replica that leads in the highest term, or null if there is none. */
   leader(): NodeId | null {
     let found: NodeId | null = null;
     let term = 0;
@@ -100,12 +109,12 @@ export class GroupView {
     return found;
   }
 
-  /** The term the replica leads; 0 when it does not. */
+  /** Returns the term in which the replica is leader, or 0 if it is not a leader. */
   termLedBy(id: NodeId): number {
     return this.#leads.get(id) ?? 0;
   }
 
-  /** Its process died. */
+  /** Records that the replica's process has died. */
   ended(replica: NodeId): void {
     this.#leads.delete(replica);
   }
@@ -133,7 +142,7 @@ export class GroupView {
     const known = this.#inForce;
     const isKnown = configuration === known?.configuration && known?.configurations.length === 1;
     if (!configuration || isKnown || term < (known?.term ?? 0)) return;
-    // Nobody goes by one whose successor is committed.
+    // A configuration is no longer in use once its successor is committed.
     const configurations = all
       .filter((_, at) => (all[at + 1]?.index ?? Number.POSITIVE_INFINITY) > commitIndex)
       .map((one) => one.configuration);

@@ -1,9 +1,12 @@
-/** What several faults do to one thing at a time: it is over when the last of them ends. */
+/**
+ * A reference count for overlapping faults on one resource. The effect lasts until the last fault releases
+ * its hold.
+ */
 export class Holds {
   readonly #released: () => void;
   #count = 0;
 
-  /** @param released - called each time the last hold ends. */
+  /** @param released - Called each time the last hold is released. */
   constructor(released: () => void) {
     this.#released = released;
   }
@@ -12,7 +15,7 @@ export class Holds {
     return this.#count > 0;
   }
 
-  /** Until the returned function is called, once. */
+  /** Takes a hold and returns a function that releases it. Calling that function again has no effect. */
   take(): () => void {
     this.#count += 1;
     let isOver = false;

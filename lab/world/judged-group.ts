@@ -7,15 +7,15 @@ import type { Soundness } from './able-quorum.ts';
 import type { Agreeing } from './agreement.ts';
 import type { Leadership } from './group-view.ts';
 
-/** The replicas of one log, as far as they are judged from outside. */
+/** The replicas of one Raft group, as the availability and convergence checks see them. */
 export interface JudgedReplicas extends Leaders, Soundness, Agreeing {
   readonly machineIds: readonly NodeId[];
   readonly leaderships: readonly Leadership[];
 }
 
-/** One replicated map with its clients. Most clusters have one only. */
+/** One replicated key-value map (a Raft group) with its clients. Most clusters have only one. */
 export interface JudgedGroup {
-  /** What the scenario is to this group. */
+  /** The scenario, adjusted for this group. */
   readonly scenario: Scenario;
   readonly replicas: JudgedReplicas;
   readonly clients: KvClients;

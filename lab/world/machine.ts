@@ -4,38 +4,57 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { DiskOperation, DurationRange, RottenFiles } from '../scenario/scenario.ts';
 import type { SupervisedMachine } from './supervisor.ts';
 
-/** Who founds a cluster, or whom to ask to be let into one. */
+/**
+ * How a replica starts: it bootstraps a cluster with `members`, or asks `seeds` to admit it to an existing
+ * one.
+ */
 export type EntryFlags = { readonly members: readonly NodeId[] } | { readonly seeds: readonly NodeId[] };
 
-/** As far as an operator asks something of a replica. */
+/** The methods of a replica that the operator calls. */
 export type OperatedNode = Pick<
   RaftNode<unknown, unknown, unknown, unknown>,
   'changeMembership' | 'transferLeadership' | 'status'
 >;
 
-/** What can befall one machine of a cluster. Its clock and its disk outlive the processes that run the replica there. */
+/**
+ * One machine of a cluster, with the faults that can be injected into it. Its clock and disk outlive the
+ * replica processes that run on it.
+ */
 export interface Machine extends SupervisedMachine {
   readonly id: NodeId;
   readonly address: string;
-  /** null while the process is down, or its storage is being opened. */
+  /** The running replica. Null while the process is down or its storage is being opened. */
   readonly node: Pick<OperatedNode, 'status'> | null;
-  /** The incarnation that runs here, if no fault is at work on the machine, and its log has begun and is whole; else null. */
+  /**
+   * The incarnation of the running replica, if no fault is active on the machine and the replica's log is
+   * non-empty and undamaged. Null otherwise.
+   */
   readonly soundIncarnation: string | null;
-  /** Whether its state machine was ever made to throw. */
+  /** Whether a fault has ever made this machine's state machine throw. */
   readonly hasThrown: boolean;
-  /** Whether commands are applied as fast as they can be. */
+  /** Whether the state machine applies commands without an injected delay or hang. */
   readonly appliesInTime: boolean;
-  /** Whether a process lived here at any moment from then on; one that dies at that very moment did. */
+  /**
+   * Whether a process was alive on this machine at any time since `atMs`. A process that died exactly at
+   * `atMs` counts.
+   */
   livedSince(atMs: number): boolean;
-  /** How its replica gets into a cluster from the next start on, as it is said then. */
+  /** Sets how the replica bootstraps or joins from its next start on. `flags` is evaluated at that start. */
   enterBy(flags: () => EntryFlags): void;
-  /** From the next start on it listens at another address. */
+  /** Makes the replica listen on a new address from its next start on. */
   move(): void;
-  /** A no-op while the process is down. */
+  /** Kills the process, optionally with a power loss. Does nothing if the process is down. */
   crash(options: { readonly power: boolean }): void;
-  /** Empties the disk. @throws Error while the process lives. */
+  /**
+   * Erases the disk.
+   *
+   * @throws Error if the process is alive.
+   */
   wipeDisk(): void;
-  /** A call over a connection to this machine, which breaks when the process dies; null: refused, and nothing was done. */
+  /**
+   * Calls the replica over a connection that breaks if the process dies. Returns null if the connection is
+   * refused, in which case the call had no effect.
+   */
   call<T>(
     make: (node: Pick<OperatedNode, 'changeMembership' | 'transferLeadership'>) => Promise<T>,
   ): Promise<T> | null;
@@ -44,7 +63,7 @@ export interface Machine extends SupervisedMachine {
   hangDisk(): () => void;
   slowDisk(latency: DurationRange): () => void;
   fillDisk(bytesLeft: number): () => void;
-  /** @returns how many places rotted. */
+  /** Causes bit rot in the given files, and returns the number of locations damaged. */
   rotDisk(what: RottenFiles, places: number | 'all'): number;
   hangStateMachine(): () => void;
   slowStateMachine(latency: DurationRange): () => void;
@@ -55,11 +74,15 @@ export interface Machine extends SupervisedMachine {
   suspend(): () => void;
 }
 
-/** What a machine tells whoever put it there. */
+/** Callbacks from a machine to the cluster that owns it. */
 export interface MachineHooks {
-  /** How its replica gets into a cluster; asked at the first start, and kept for all others. */
+  /**
+   * Returns how the replica bootstraps or joins. Called at the first start; later starts reuse the result.
+   */
   readonly flags: () => EntryFlags;
   readonly observe: (observation: Observation) => void;
-  /** A fault kept a replica from opening; its process is of no use any more. */
+  /**
+   * Called when an injected fault prevented the replica from opening, so that its process must be restarted.
+   */
   readonly kept: () => void;
 }

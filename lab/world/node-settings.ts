@@ -3,7 +3,7 @@ import { snapshotPolicy } from '../../src/node/snapshots/snapshot-policy.ts';
 import type { FileStorageOptions } from '../../src/storage/index.ts';
 import type { ClusterSpec } from '../scenario/scenario.ts';
 
-/** What a scenario says of each replica, as a node takes it. */
+/** Converts a scenario's cluster settings to `RaftNode` options. */
 export function nodeSettings({
   snapshots,
   sessions,
@@ -37,7 +37,7 @@ export function nodeSettings({
   };
 }
 
-/** What it says of each storage. */
+/** Converts a scenario's cluster settings to file storage options. */
 export function storageSettings({
   backend,
   codec,

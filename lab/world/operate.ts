@@ -6,9 +6,11 @@ import type { Machine } from './machine.ts';
 import type { OrderedChange } from './world.ts';
 
 /**
- * Asks one replica for a change, over a connection that breaks when it dies; null: it is down.
+ * Requests a membership change from one replica, over a connection that breaks if the replica dies. Returns
+ * null if the replica is down.
  *
- * @param incarnationOf - where an id alone would not say which server is meant; undefined where it does.
+ * @param incarnationOf - Returns the incarnation for an id that is ambiguous on its own, and undefined for
+ *   any other id.
  */
 export function askForChange(
   machine: Machine,
@@ -36,22 +38,25 @@ export function askForChange(
   );
 }
 
-/** By what a replica goes, as it says itself; null: it is down. */
+/** Returns the configuration and commit index that a replica reports in its status, or null if it is down. */
 export function whatIsKnown(
   machine: Machine,
 ): { readonly configuration: Configuration; readonly commitIndex: Index } | null {
   return machine.node?.status() ?? null;
 }
 
-/** The configuration that a replica knows to be committed, if no change is under way; else null. */
+/**
+ * Returns the replica's configuration if the replica knows it to be committed and no change is in progress.
+ * Returns null otherwise.
+ */
 export function settledConfiguration(machine: Pick<Machine, 'node'>): Configuration | null {
   const status = machine.node?.status();
   if (status === undefined || status.configuration.outgoing.length > 0) return null;
-  // An id is `index.term` of the entry that brought it.
+  // A configuration id is the `index.term` of its log entry.
   return Number.parseInt(status.configuration.id, 10) <= status.commitIndex ? status.configuration : null;
 }
 
-/** It may be refused, or come to nothing, as the manual says. @throws whatever else is thrown. */
+/** Asks a replica to transfer leadership. Ignores the documented failures, and rethrows any other error. */
 export async function askToHandOver(machine: Machine, to: NodeId): Promise<void> {
   try {
     await machine.call((node) => node.transferLeadership(to));

@@ -12,14 +12,18 @@ import { type Configuration, members } from '../../src/raft/membership/configura
 import { describeChange } from '../faults/membership.ts';
 import type { OrderedChange } from './world.ts';
 
-/** A cluster as its operator reaches it. */
+/** The view of a cluster that the operator needs. */
 export interface OperatedCluster {
   leader(): NodeId | null;
-  /** Asks this replica for the change. null: nobody listens there. It may never settle. */
+  /**
+   * Requests the change from this replica. Returns null if the replica is down. The promise may never settle.
+   */
   ask(replica: NodeId, change: OrderedChange, timeoutMs: number): Promise<Configuration> | null;
-  /** What this replica goes by now, and how much of its log it knows to be committed; null: nobody listens. */
+  /** Returns this replica's current configuration and commit index, or null if it is down. */
   knows(replica: NodeId): { readonly configuration: Configuration; readonly commitIndex: Index } | null;
-  /** The configuration that the leader knows to be committed, if no change is under way; else null. */
+  /**
+   * Returns the leader's committed configuration, or null if there is no leader or a change is in progress.
+   */
   settled(): Configuration | null;
 }
 
@@ -27,28 +31,31 @@ export interface OperatorOptions {
   readonly cluster: OperatedCluster;
   readonly nowMs: () => number;
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
-  /** How long a change may take. */
+  /** The time limit for one membership change, including all retries. */
   readonly withinMs: number;
-  /** Called when one took longer, with the reason. It is asked for no more. */
+  /** Called with a message when a change exceeds the time limit. The operator then abandons the change. */
   readonly late: (sentence: string) => void;
-  /** Called when an answer was no answer to what was asked, with the reason. It is asked for no more. */
+  /** Called with a message when a replica gives a wrong answer. The operator then abandons the change. */
   readonly wrong: (sentence: string) => void;
 }
 
 type OnOver = (passedOver?: Configuration) => void;
 
 const ASK_AGAIN_MS = 100;
-/** A leader that does not answer for so long may be gone. */
+/** How long to wait for the leader's response before assuming that the leader is gone. */
 const ANSWER_WITHIN_MS = 5_000;
 
-/** These pass: another leads, or will; what is under way ends; who is not there yet comes. */
+/**
+ * Refusals that are temporary: the leader has changed or will, another change will finish, or the new member
+ * will start.
+ */
 const passing: readonly MembershipRefused['reason'][] = [
   'not-leader',
   'change-in-progress',
   'term-not-committed',
   'newcomer-not-heard',
 ];
-/** What is said of a change that has come about already, in part at least. */
+/** Refusals that a leader gives for a change that has already been applied, at least in part. */
 const soAlready: readonly MembershipRefused['reason'][] = [
   'nothing-to-change',
   'already-member',
@@ -56,18 +63,19 @@ const soAlready: readonly MembershipRefused['reason'][] = [
 ];
 
 /**
- * Asks for one change of the membership at a time, as a person with a terminal does: of whoever leads, again
- * when refused for a reason that passes or when the outcome is unknown, until the cluster says that it is so.
- * A change may have come about though its answer was lost: that is looked up before it is asked for again.
+ * Requests membership changes one at a time, as a human operator would. It sends each change to the current
+ * leader, and retries after a temporary refusal or an unknown outcome until the committed configuration
+ * reflects the change. Because a change can succeed even though its response is lost, the operator checks the
+ * configuration before each retry.
  *
- * It holds the replicas to their word: what they call done is as asked, and committed where they say so, and
- * nothing that can be done is refused.
+ * The operator also verifies the responses: a change reported as complete must match the request and be
+ * committed on the replica that reported it, and a valid change must not be refused.
  */
 export class Operator {
   readonly #options: OperatorOptions;
   #attempt = 0;
-  #lastAnswer = 'nobody answered';
-  /** Of the present change: some earlier attempt may have brought it about. */
+  #lastAnswer = 'no replica answered';
+  /** Whether an earlier attempt may already have applied the current change. */
   #mayBeSo = false;
 
   constructor(options: OperatorOptions) {
@@ -75,11 +83,13 @@ export class Operator {
   }
 
   /**
-   * @param onOver - called once, when it is so, or too late; or when it makes no sense any more: then with the configuration of the
-   *   leader that said so.
+   * Requests a change and retries until it completes.
+   *
+   * @param onDone - Called once, when the change completes, times out or becomes obsolete. For an obsolete
+   *   change, it receives the configuration of the leader that refused the change.
    */
   change(change: OrderedChange, onOver: OnOver): void {
-    this.#lastAnswer = 'nobody answered';
+    this.#lastAnswer = 'no replica answered';
     this.#mayBeSo = false;
     this.#try(change, this.#options.nowMs(), onOver);
   }
@@ -92,7 +102,7 @@ export class Operator {
       return;
     }
     if (nowMs() - sinceMs >= withinMs) {
-      const sentence = `within ${withinMs} ms after ${sinceMs} ms the membership did not become what was asked for (${describeChange(change)}): ${this.#lastAnswer}`;
+      const sentence = `the membership change (${describeChange(change)}) requested at ${sinceMs} ms did not complete within ${withinMs} ms: ${this.#lastAnswer}`;
       late(sentence);
       onOver();
       return;
@@ -100,7 +110,7 @@ export class Operator {
     this.#attempt += 1;
     const attempt = this.#attempt;
     const again = (answer: string, afterMs = ASK_AGAIN_MS): void => {
-      // An answer that comes later than the next attempt is no news.
+      // Ignore a response that arrives after this attempt has been superseded.
       if (this.#attempt !== attempt) return;
       this.#attempt += 1;
       this.#lastAnswer = answer;
@@ -108,13 +118,13 @@ export class Operator {
     };
     const blame = (sentence: string): void => {
       this.#attempt += 1;
-      wrong(`asked to ${describeChange(change)}, ${sentence}`);
+      wrong(`the operator asked to ${describeChange(change)}, and ${sentence}`);
       onOver();
     };
     const leader = cluster.leader();
     const asked = leader === null ? null : cluster.ask(leader, change, ANSWER_WITHIN_MS);
     if (leader === null || asked === null) {
-      again(leader === null ? 'no replica leads' : `${leader} cannot be reached`);
+      again(leader === null ? 'there is no leader' : `${leader} cannot be reached`);
       return;
     }
     asked.then(
@@ -122,12 +132,12 @@ export class Operator {
         if (this.#attempt !== attempt) return;
         const lie = lieIn(change, configuration, cluster.knows(leader));
         this.#mayBeSo = true;
-        if (lie === null) again(`${leader} said that it is so`, 0);
-        else blame(`${leader} said that it is so, with ${lie}`);
+        if (lie === null) again(`${leader} reported success`, 0);
+        else blame(`${leader} reported success with ${lie}`);
       },
       (error: unknown) => {
         if (this.#attempt !== attempt) return;
-        const said = `${leader} said: ${error instanceof Error ? error.message : String(error)}`;
+        const said = `${leader} answered: ${error instanceof Error ? error.message : String(error)}`;
         if (!this.#mayBeRefused(error)) {
           const known = cluster.knows(leader);
           if (known === null || !isOutdated(change, error, known.configuration)) blame(said);
@@ -161,8 +171,8 @@ export class Operator {
 }
 
 /**
- * The change was thought out for a membership that came to nothing, as one does that was never committed: whom it names is no
- * member any more, or not yet.
+ * Whether the change was planned against a configuration that has since been discarded, for example because
+ * it was never committed. Such a change names a replica that is not a member, or adds one that already is.
  */
 function isOutdated(change: OrderedChange, error: unknown, configuration: Configuration): boolean {
   const isListed = (id: NodeId): boolean => members(configuration).some((one) => one.id === id);
@@ -176,31 +186,34 @@ function isOutdated(change: OrderedChange, error: unknown, configuration: Config
   );
 }
 
-/** What is wrong with a configuration that was given for an answer; null: nothing. */
+/**
+ * Describes what is wrong with the configuration that a leader returned for a change, or returns null if it
+ * is correct.
+ */
 function lieIn(
   change: OrderedChange,
   answer: Configuration,
   known: ReturnType<OperatedCluster['knows']>,
 ): string | null {
-  if (!isSo(change, answer)) return `configuration ${answer.id}, which is not what was asked for`;
+  if (!isSo(change, answer)) return `configuration ${answer.id}, which does not contain the requested change`;
   if (known === null) return null;
   const index = indexOf(answer);
   if (index > known.commitIndex) {
-    return `configuration ${answer.id}, though it knows of no commitment after entry ${known.commitIndex}`;
+    return `configuration ${answer.id}, although its commit index is only ${known.commitIndex}`;
   }
   const { id } = known.configuration;
   if (indexOf(known.configuration) < index || (indexOf(known.configuration) === index && id !== answer.id)) {
-    return `configuration ${answer.id}, though it goes by ${id}`;
+    return `configuration ${answer.id}, although its current configuration is ${id}`;
   }
   return null;
 }
 
-/** An id is `index.term` of the entry that brought it. */
+/** Returns the log index of a configuration, whose id is the `index.term` of its entry. */
 function indexOf({ id }: Configuration): Index {
   return Number.parseInt(id, 10);
 }
 
-/** Whether the configuration is what the change was to make of it, whoever made it so. */
+/** Whether the configuration reflects the change, regardless of which request caused that. */
 export function isSo(change: OrderedChange, { voters, outgoing, learners }: Configuration): boolean {
   const says = ({ id, metadata }: NonNullable<OrderedChange['update']>[number]): boolean =>
     [...voters, ...learners].some((one) => one.id === id && isDeepStrictEqual(one.metadata, metadata));

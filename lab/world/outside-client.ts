@@ -8,7 +8,10 @@ import type { OutsideClient } from '../workload/outside.ts';
 
 type Options = ClientOptions<KvCommand, KvResult, KvQuery, KvResult>;
 
-/** The production client, told of the founders alone. */
+/**
+ * Creates a production client (`kontiki/client`) that initially knows only the members that bootstrap the
+ * cluster.
+ */
 export function outsideClient(
   { cluster, workload }: Scenario,
   addressOf: (founder: NodeId) => string,

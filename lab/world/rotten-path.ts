@@ -9,7 +9,11 @@ const PATHS: Readonly<Record<RottenFiles, RegExp>> = {
   snapshots: /\/snapshots-[^/]*\/[^/]*$/,
 };
 
-/** Whether such a fault strikes this file of a storage, but for what was put aside. @param path - from the storage's folder on. */
+/**
+ * Whether a bit-rot fault of this kind applies to a file. Quarantined files are excluded.
+ *
+ * @param path - The file's path relative to the storage directory, with a leading slash.
+ */
 export function rottenPath(what: RottenFiles, path: string): boolean {
   return PATHS[what].test(path) && !path.startsWith('/damaged-');
 }

@@ -18,49 +18,52 @@ import { Service } from './service.ts';
 import type { Stage, StageHooks } from './stage.ts';
 import { Timeline } from './timeline.ts';
 
-/** What whoever has a scenario run may want to know while it does. */
+/** Options for observing and stopping a scenario while it runs. */
 export interface PlayOptions {
-  /** Called now and then, with milliseconds of the world's time and operations so far. */
+  /** Called periodically with the elapsed time on the world's clock and the number of operations so far. */
   readonly onProgress?:
     | ((progress: { readonly virtualMs: number; readonly operations: number }) => void)
     | undefined;
-  /** Ends the run, which then rejects with its reason. */
+  /** Aborts the run, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Ends faults and load before their time; what happened until then is judged. */
+  /** Ends the faults and the load early. The run up to that point is still checked. */
   readonly endEarly?: AbortSignal | undefined;
-  /** Sees everything that happens, as the checkers do. */
+  /** Called with each observation of the replicas and their machines. */
   readonly observe?: ((observation: WorldObservation) => void) | undefined;
-  /** Called at the beginning, with the operations of clients: more come as long as the run lasts. */
+  /** Called once at the start with the array of client operations. The array grows while the run lasts. */
   readonly onOperations?: ((operations: readonly Operation[]) => void) | undefined;
-  /** Called with each fault once it has struck, and again once it is over. */
+  /** Called when a fault has been injected, and again when it ends. */
   readonly onInjection?: ((injection: Injection) => void) | undefined;
 }
 
 export type Outcome = Omit<RunResult, 'seed' | 'digest' | 'events' | 'virtualMs' | 'wallMs' | 'trace'>;
 
 const FIRST_LEADER_WITHIN_MS = 30_000;
-/** The last operations end at their timeout, or a little later. */
+/** The extra time allowed for the last operations to finish after their timeout. */
 const DRAINED_LATER_MS = 50;
 
-/** A group that has to show that it serves again. */
+/** The interval between the writes that test whether an additional group has recovered. */
 const ASKED_EVERY_MS = 1_000;
 
-/** One scenario, played once on a stage of any world, and judged. */
+/** Runs one scenario once, in the simulated world or on real processes, and checks the result. */
 export class ScenarioRun<AnyStage extends Stage> {
   readonly stage: AnyStage;
   readonly #scenario: Scenario;
   readonly #options: PlayOptions;
   readonly #timeline: Timeline;
   readonly #groups: readonly JudgedGroup[];
-  /** Of each of them. */
+  /** One availability monitor for each group. */
   readonly #services: readonly Service[];
-  /** What the scenario is there to show. */
+  /**
+   * The message of the expected violation (a stale read) that the scenario is meant to demonstrate, once it
+   * has occurred.
+   */
   #shown: string | null = null;
-  /** Faults that had nothing to strike. */
+  /** Faults that had no target or no effect. */
   readonly #missed: MissedFault[] = [];
-  /** When clients began. */
+  /** When the clients started. */
   #loadBeganAt = 0;
-  /** When faults that last until the end were taken away. */
+  /** When the remaining faults were healed at the end of the timeline. */
   #loadEndedAt = 0;
 
   constructor(scenario: Scenario, options: PlayOptions, makeStage: (hooks: StageHooks) => AnyStage) {
@@ -102,7 +105,7 @@ export class ScenarioRun<AnyStage extends Stage> {
         if (leader !== null) stage.clients.burst(writes, leader);
       },
       onStrike: (struck) => {
-        stage.note(`fault of line ${struck.step.line} strikes ${struck.on.join(', ')}`);
+        stage.note(`the fault on line ${struck.step.line} is injected into ${struck.on.join(', ')}`);
         for (const service of this.#services) service.onStrike(struck);
         const { fault } = struck.step;
         stage.tellCheckers(() => {
@@ -112,7 +115,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       },
       onInjection: options.onInjection,
       onMissed: (step, why, withinMs) => {
-        const sentence = `the fault of line ${step.line} ${why}`;
+        const sentence = `the fault on line ${step.line} ${why}`;
         this.#missed.push({ sentence, atMs: stage.nowMs, withinMs });
       },
     });
@@ -122,7 +125,10 @@ export class ScenarioRun<AnyStage extends Stage> {
     return this.stage.nowMs;
   }
 
-  /** Never rejects for what happens inside the simulation: that is a violation. */
+  /**
+   * Runs the scenario. A failure inside the simulation is recorded as a violation, and does not reject the
+   * promise.
+   */
   async play(): Promise<void> {
     const { cluster } = this.stage;
     const { durationMs, timeline, expect, workload } = this.#scenario;
@@ -135,7 +141,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.#timeline.start(timeline);
     const endsEarly = (): boolean => this.#options.endEarly?.aborted === true;
     await this.#runUntil(base + durationMs, endsEarly);
-    // Faults that waited for a leader may end later than the scenario says.
+    // Faults that had to wait for a leader can end after the scenario's duration.
     await this.#runUntil(this.#nowMs + durationMs, () => endsEarly() || this.#timeline.done);
     this.#loadEndedAt = this.#nowMs;
     this.#timeline.healAll();
@@ -150,7 +156,10 @@ export class ScenarioRun<AnyStage extends Stage> {
     if (await this.#comes((one) => one.whyApart(), within, this.#nowMs)) await this.#judge();
   }
 
-  /** Else some of them would hear nothing for a while. */
+  /**
+   * Sends periodic writes to the additional groups. Some have so little load that their recovery would
+   * otherwise not be visible in time.
+   */
   #askFurtherGroups(forMs: number): void {
     for (const { clients, replicas } of this.stage.furtherGroups) {
       const ask = (): void => clients.burst(1, replicas.leader() ?? replicas.machineIds[0] ?? '');
@@ -160,7 +169,10 @@ export class ScenarioRun<AnyStage extends Stage> {
     }
   }
 
-  /** Runs on until there is no reason left in any group why something is not so; finds fault with the first that is late. */
+  /**
+   * Runs until `whyNot` returns null for every group, and returns true. If the time limit passes first,
+   * reports a violation for the first group that is late, and returns false.
+   */
   async #comes(
     whyNot: (service: Service) => string | null,
     withinMs: number,
@@ -176,7 +188,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     return true;
   }
 
-  /** What can be said only when all is over. */
+  /** Runs the checks that need the complete run. */
   async #judge(): Promise<void> {
     const stage = this.stage;
     if (stage.violation !== null) return;
@@ -192,7 +204,10 @@ export class ScenarioRun<AnyStage extends Stage> {
     if (nothing !== null) stage.found(nothing);
   }
 
-  /** A clock that drifts beyond what the replicas were told takes the blame for a stale read, and may be meant to. */
+  /**
+   * Attributes a stale lease read to clock drift beyond the configured bound, if there was any. If the
+   * scenario expects a stale read, its absence is the violation.
+   */
   #judgeStaleness(found: Violation | null): Violation | null {
     const { expect, workload } = this.#scenario;
     const isStale =
@@ -208,7 +223,7 @@ export class ScenarioRun<AnyStage extends Stage> {
   }
 
   #nothingShown(): Violation | null {
-    // Whoever ends a run knows how far it came.
+    // A run that the caller ended early is not expected to have injected every fault.
     if (this.#options.endEarly?.aborted === true) return null;
     return findNothingShown({
       operations: this.stage.clients.history.operations,
@@ -218,7 +233,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     });
   }
 
-  /** When a fault struck or ended. */
+  /** Returns the times at which a fault started or ended. */
   #changes(): number[] {
     return this.#timeline.injections.flatMap(({ atMs, healedAtMs }) =>
       healedAtMs === null ? [atMs] : [atMs, healedAtMs],
@@ -234,7 +249,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     });
   }
 
-  /** All that can be told of it in any world. */
+  /** The part of the run's result that is common to simulated and real-process runs. */
   get outcome(): Outcome {
     const { clients, cluster, violation, results } = this.stage;
     const histories = this.#groups.map((group) => group.clients.history);

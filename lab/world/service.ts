@@ -12,16 +12,16 @@ import { allAgree, describeMembers } from './agreement.ts';
 import type { JudgedGroup } from './judged-group.ts';
 import type { Struck } from './timeline.ts';
 
-/** What happened to the machines, all groups alike. */
+/** The timing of a run's faults, which is the same for all groups. */
 export interface Evidence {
-  /** When a fault struck or ended. */
+  /** The times at which a fault started or ended. */
   readonly changedAtMs: readonly number[];
-  /** When faults that last until the end were taken away. */
+  /** When the remaining faults were healed at the end of the timeline. */
   readonly untilMs: number;
   readonly nowMs: number;
 }
 
-/** Whether one group serves its clients, while faults last and after them. */
+/** Checks that one group serves its clients, both during faults and after them. */
 export class Service {
   readonly #group: JudgedGroup;
   readonly #obligations = new Obligations();
@@ -39,7 +39,7 @@ export class Service {
     this.#bounds.onStrike(struck);
   }
 
-  /** Notes who could serve now, where somebody has to. */
+  /** Records whether a healthy quorum exists now, if the scenario requires service during faults. */
   look(nowMs: number): void {
     const { replicas, scenario } = this.#group;
     if (!this.#owesService) return;
@@ -47,41 +47,50 @@ export class Service {
     this.#obligations.note(nowMs, ableQuorum(replicas, places));
   }
 
-  /** null: it has a leader. */
+  /** Returns null if the group has a leader, and otherwise a message that says it has none. */
   whyUnled(): string | null {
     const { replicas, scenario } = this.#group;
     if (replicas.leader() !== null) return null;
-    // A candidate writes and syncs its vote, and then each voter does.
+    // An election takes four disk operations in sequence: the candidate writes and syncs its vote, then each
+    // voter does.
     const votesMs = 4 * scenario.disk.latency.fromMs;
     const { fromMs, toMs } = scenario.cluster.electionTimeout;
     return votesMs < fromMs
-      ? 'no replica led'
-      : `no replica led (the disks take ${votesMs} ms to write the votes of an election, and others campaign after ${fromMs} to ${toMs} ms)`;
+      ? 'no leader was elected'
+      : `no leader was elected (the disks take ${votesMs} ms to persist the votes of an election, but the election timeout is ${fromMs} to ${toMs} ms)`;
   }
 
-  /** null: clients are served again. They may run on long after the bound: what was acknowledged later does not count. */
+  /**
+   * Returns null if clients were served again within the recovery bound, and otherwise the reason. Clients
+   * may keep running long after the bound, but later acknowledgements do not count.
+   */
   whyUnserved(sinceMs: number): string | null {
     const recovery = recoveryAfter(this.#operations, sinceMs);
     const [lost] = this.#lostSince(sinceMs);
     const { recoveryWithinMs } = this.#group.scenario.expect;
     if (recovery !== null && recovery.durationMs <= recoveryWithinMs && lost === undefined) return null;
-    const who = lost === undefined ? 'no operation' : `no operation of client ${lost}, outside,`;
+    const who = lost === undefined ? 'no operation' : `no operation of external client ${lost}`;
     return `${who} called after the last fault (${sinceMs} ms) was acknowledged`;
   }
 
-  /** null: all members hold the same. */
+  /**
+   * Returns null if all members have the same log and applied index, and otherwise a description of each
+   * member.
+   */
   whyApart(): string | null {
     const { replicas } = this.#group;
-    return allAgree(replicas) ? null : `the members did not come to agree: ${describeMembers(replicas)}`;
+    return allAgree(replicas) ? null : `the members did not converge: ${describeMembers(replicas)}`;
   }
 
-  /** It took longer than this. */
+  /**
+   * Reports a `recovery-within` violation: the condition described by `what` was not resolved in `withinMs`.
+   */
   late(what: string, withinMs: number, atMs: number): void {
     const sentence = `${what} within ${withinMs} ms`;
     this.#group.found({ checker: 'recovery-within', sentence, atMs, withinMs });
   }
 
-  /** Looks for what shows only when all is over. */
+  /** Runs the availability checks that need the complete history. */
   judge(evidence: Evidence): void {
     const violation =
       this.#findUnavailable(evidence) ??
@@ -95,7 +104,10 @@ export class Service {
     return this.#group.clients.history.operations;
   }
 
-  /** Clients outside find their way back one by one: that others are served says nothing of them. */
+  /**
+   * Returns the external clients that have not been served since the faults healed. Each reconnects on its
+   * own, so one client's recovery does not imply another's.
+   */
   #lostSince(healedAtMs: number): number[] {
     const { workload } = this.#group.scenario;
     if (!hasOutside(workload)) return [];
@@ -119,7 +131,8 @@ export class Service {
     const bounds = { electionTimeoutMs: cluster.electionTimeout.toMs, clientTimeoutMs: workload.timeoutMs };
     const { leaderships, machineIds } = replicas;
     const areOutside = placesOfAll(workload, machineIds).length > 0;
-    // Clients that pause for longer than they wait cannot tell for how long they would have waited.
+    // At under one operation per second, clients are idle for longer than they wait, so their waits do not
+    // measure an outage.
     const wait =
       workload.operationsPerSecond < 1
         ? null

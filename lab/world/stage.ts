@@ -6,34 +6,40 @@ import type { Cluster } from './cluster.ts';
 import type { JudgedGroup } from './judged-group.ts';
 import type { Machine } from './machine.ts';
 
-/** What a run wants of the world that it is played in. */
+/** The hooks that a scenario run passes to the stage on which it runs. */
 export interface StageHooks {
-  /** Beside those that judge every run. */
+  /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
-  /** Sees what happens, as soon as the world does. */
+  /** Called with each observation as soon as it is available. */
   readonly observe: (observation: WorldObservation) => void;
 }
 
-/** A cluster of key-value maps with its clients, every step of it checked. Whoever has it plays the faults. */
+/**
+ * The environment in which a scenario runs: a key-value cluster, its clients, and checkers that verify every
+ * step. The stage's owner injects the faults.
+ */
 export interface Stage {
   readonly cluster: Pick<Cluster<Machine>, keyof Cluster<Machine>>;
   readonly clients: KvClients;
-  /** Beside the first group, which is that of `cluster` and `clients`. */
+  /** The Raft groups other than the first, which is the one that `cluster` and `clients` belong to. */
   readonly furtherGroups: readonly JudgedGroup[];
-  /** Of what a timeline leaves to chance. */
+  /** The random stream for the timeline's choices, such as the targets of faults. */
   readonly timelineRandom: Random;
   readonly nowMs: number;
-  /** The first thing found; nothing is judged after it. */
+  /** The first violation found. Checking stops after it. */
   readonly violation: Violation | null;
   schedule(delayMs: number, label: string, callback: () => void): void;
-  /** A line among the steps that a violation is told with. */
+  /** Adds a line to the trace that is shown with a violation. */
   note(line: string): void;
-  /** Tells the checkers something when they have seen all that happened before now. */
+  /** Runs the callback once the checkers have seen everything that happened before now. */
   tellCheckers(tell: () => void): void;
   found(violation: Violation): void;
-  /** Runs to a moment, or until a condition came true, or to a violation. Calls `onSlice` again and again meanwhile. */
+  /**
+   * Runs until `atMs`, until `when` returns true, or until a violation is found. Calls `onSlice` periodically
+   * in the meantime.
+   */
   runUntil(atMs: number, when: () => boolean, onSlice: () => void): Promise<void>;
-  /** What can be said only when all is over. */
+  /** Runs the checks that need the complete run, and returns the first violation, if any. */
   finish(): Violation | null | Promise<Violation | null>;
   readonly results: readonly CheckerResult[];
 }

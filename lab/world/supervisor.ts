@@ -1,51 +1,51 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import { Holds } from './holds.ts';
 
-/** A process that was told to close, and has to end by itself. */
+/** A process that was asked to close and must exit by itself. */
 export interface ClosingProcess {
-  /** To be started again as soon as it has ended. */
+  /** Whether to restart the process as soon as it has exited. */
   startsAgain: boolean;
   begin(close: () => Promise<void>): void;
 }
 
-/** A machine as whoever looks after its process sees it. */
+/** The view of a machine that the supervisor needs. */
 export interface SupervisedMachine {
   readonly running: boolean;
   readonly node: { status(): { readonly state: string } } | null;
   start(): void;
-  /** Has all that runs there end in order. */
+  /** Gracefully closes everything that runs in the process. */
   close(): Promise<void>;
-  /** To see its process end; null while that is down. */
+  /** Creates a watcher for the process's graceful exit. Returns null if the process is down. */
   closing(withinMs: number, ended: (lingers: string | null) => void): ClosingProcess | null;
 }
 
 export interface SupervisorOptions {
   readonly machine: (id: NodeId) => SupervisedMachine;
-  /** Whether the cluster may need it to decide something. */
+  /** Whether the cluster may still need this replica, because a configuration in use lists it. */
   readonly mayDecide: (id: NodeId) => boolean;
-  /** Ends the process there. */
+  /** Kills the machine's process. */
   readonly kill: (id: NodeId) => void;
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
-  /** How long a replica may take to close. */
+  /** The time limit for a replica to close. */
   readonly closesWithinMs: number;
-  /** Called when one took longer, with the reason; its process is ended all the same. */
+  /** Called with a message when a replica exceeds that limit. Its process is then killed. */
   readonly late: (sentence: string) => void;
 }
 
-/** After a failure. */
+/** The delay before a failed process is restarted. */
 const STARTS_AGAIN_AFTER_MS = 1_000;
-/** A removed replica that does not stop by itself is stopped by the operator. */
+/** How long a removed replica has to stop by itself before its process is killed. */
 const LEAVES_WITHIN_MS = 5_000;
 const LOOK_EVERY_MS = 100;
 
-/** Starts and ends the processes of a cluster, as systemd or Kubernetes does for a program. */
+/** Starts and stops the processes of a cluster, as systemd or Kubernetes would. */
 export class Supervisor {
   readonly #options: SupervisorOptions;
-  /** Those that were told to close, and whose process has not ended. */
+  /** Replicas that were asked to close and whose process has not exited yet. */
   readonly #closing = new Map<NodeId, ClosingProcess>();
-  /** By what faults their processes are down. */
+  /** For each machine, the holds of the faults that keep its process down. */
   readonly #keptDown = new Map<NodeId, Holds>();
-  /** Those that an operator asked to leave, and that did not come back. */
+  /** Replicas that the operator asked to remove and has not added again. */
   readonly #leaving = new Set<NodeId>();
 
   constructor(options: SupervisorOptions) {
@@ -60,21 +60,25 @@ export class Supervisor {
     return this.#leaving.has(id);
   }
 
-  /** Its process ended, whoever did it. */
+  /** Records that the machine's process has ended, for any reason. */
   ended(id: NodeId): void {
     this.#closing.delete(id);
   }
 
-  /** Nobody who was removed comes back by itself, nor whom a fault keeps down. One that is closing starts once it has ended. */
+  /**
+   * Starts a replica, unless it was removed or a fault keeps it down. A replica that is closing starts after
+   * it has exited.
+   */
   start(id: NodeId): void {
     if (this.#keptDown.get(id)?.held === true) return;
     const closing = this.#closing.get(id);
     if (closing !== undefined) closing.startsAgain = true;
-    // Until its removal is made it takes part in that, and may be needed for it.
+    // A replica that is being removed still starts until the removal is committed, because the removal may
+    // need it.
     else if (!this.#leaving.has(id) || this.#options.mayDecide(id)) this.#options.machine(id).start();
   }
 
-  /** Its process is of no use any more. */
+  /** Kills a process that can no longer do useful work, and restarts it after a delay. */
   startAnew(id: NodeId): void {
     this.#options.kill(id);
     this.#options.schedule(STARTS_AGAIN_AFTER_MS, `${id} starts again`, () => this.start(id));
@@ -87,16 +91,16 @@ export class Supervisor {
   }
 
   close(id: NodeId): void {
-    // Who was told so already ends by that; another end to wait for would hide what came of the first.
+    // Ignore a second request to close. A second watcher would hide the outcome of the first request.
     if (this.#closing.has(id)) return;
     const { machine, kill, closesWithinMs, late } = this.#options;
     const { node } = machine(id);
     const closing = machine(id).closing(closesWithinMs, (lingers) => {
-      if (lingers !== null) late(`${id} was told to close ${closesWithinMs} ms ago, and ${lingers}`);
+      if (lingers !== null) late(`${id} was asked to close ${closesWithinMs} ms ago, but ${lingers}`);
       kill(id);
       if (closing?.startsAgain === true) this.start(id);
     });
-    // A program that is still opening its storage has nothing to close yet, and just ends.
+    // A process that is still opening its storage has nothing to close, so it is simply killed.
     if (closing === null || node === null) kill(id);
     else {
       this.#closing.set(id, closing);
@@ -104,17 +108,17 @@ export class Supervisor {
     }
   }
 
-  /** It is being removed: from now on it may stop. */
+  /** Marks a replica as being removed, which makes it legitimate for the replica to stop. */
   letGo(id: NodeId): void {
     this.#leaving.add(id);
   }
 
-  /** @returns whether it had been removed. */
+  /** Clears the mark set by `markLeaving`, and returns whether it was set. */
   takeBack(id: NodeId): boolean {
     return this.#leaving.delete(id);
   }
 
-  /** The machine of a removed replica goes down once it has stopped by itself, and else after a while. */
+  /** Kills a removed replica's process once the replica has stopped by itself, or after a timeout. */
   seeOut(id: NodeId, patienceMs = LEAVES_WITHIN_MS): void {
     if (!this.#leaving.has(id)) return;
     const { machine, kill, schedule } = this.#options;

@@ -12,13 +12,16 @@ import { needsProcess, whyMomentary } from '../scenario/fault-traits.ts';
 import type { Fault, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
 import type { OrderedChange, World } from './world.ts';
 
-/** A fault that names the leader waits for one, this long. */
+/** How long a fault that targets the leader waits for one to be elected. */
 const LEADER_WITHIN_MS = 10_000;
 const LOOK_EVERY_MS = 10;
-/** Of a burst of writes some may have gone anywhere by then, or none. */
+/**
+ * The longest delay between a burst of writes and its fault. The delay is random, so the writes may be at any
+ * stage of replication.
+ */
 const BURST_BEFORE_MS = 5;
 
-/** A fault that struck, before the report knows when it healed. */
+/** A timeline step at the moment its fault is injected, with the affected replicas. */
 export interface Struck {
   readonly step: TimelineStep;
   readonly on: readonly NodeId[];
@@ -28,7 +31,7 @@ export interface Struck {
 interface StruckFault {
   readonly step: TimelineStep;
   injection: Injection;
-  /** null: it is over. */
+  /** Ends the fault. Null if there is nothing left to heal. */
   heal: (() => void) | null;
 }
 
@@ -37,28 +40,28 @@ export interface TimelineOptions {
   readonly random: Random;
   readonly nowMs: () => number;
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
-  /** Sends so many writes to the leader, all at once. Default: there are no clients to do so. */
+  /** Sends this many concurrent writes to the leader. If omitted, bursts are skipped. */
   readonly burst?: (writes: number) => void;
-  /** Called just before a fault strikes. */
+  /** Called just before a fault is injected. */
   readonly onStrike: (struck: Struck) => void;
-  /** Called with each fault once it has struck, and again once it is over. */
+  /** Called when a fault has been injected, and again when it ends. */
   readonly onInjection?: ((injection: Injection) => void) | undefined;
   /**
-   * Called when a fault had nothing to strike: `why` goes on where "the fault" begins. `withinMs`: so long it could have had
-   * somebody.
+   * Called when a fault had no target or no effect. `why` completes a sentence that starts with "the fault".
+   * `withinMs` is how long the fault waited or lasted.
    */
   readonly onMissed: (step: TimelineStep, why: string, withinMs: number) => void;
 }
 
-/** Lets the faults of a scenario strike and heal when their time comes. */
+/** Injects and heals the faults of a scenario at their scheduled times. */
 export class Timeline {
   readonly #options: TimelineOptions;
   readonly #injections: StruckFault[] = [];
   #waiting = 0;
   #isOver = false;
-  /** Those whose time has come, but not their event, the oldest first. */
+  /** Steps whose time has come but whose trigger event has not occurred yet, oldest first. */
   readonly #triggered: TimelineStep[] = [];
-  /** Changes of the membership whose time has come, the one under way first. */
+  /** The queue of membership changes that are due. The first one is in progress. */
   readonly #changes: (() => void)[] = [];
   #lastHealedAtMs: number | null = null;
   #startedAtMs = 0;
@@ -67,17 +70,22 @@ export class Timeline {
     this.#options = options;
   }
 
-  /** What struck so far, in order. */
+  /** The faults injected so far, in order. */
   get injections(): Injection[] {
     return this.#injections.map(({ injection }) => injection);
   }
 
-  /** No fault is due any more but by an event, all that end by themselves have healed, and every change is over. */
+  /**
+   * Whether every timed fault has healed and every membership change has finished. Steps that are waiting for
+   * a trigger event are ignored.
+   */
   get done(): boolean {
     return this.#waiting === this.#triggered.length;
   }
 
-  /** When a fault last struck for a moment, or healed; null before. */
+  /**
+   * When a fault last healed or an instantaneous fault was last injected. Null if neither has happened yet.
+   */
   get lastHealedAtMs(): number | null {
     return this.#lastHealedAtMs;
   }
@@ -95,24 +103,24 @@ export class Timeline {
     }
   }
 
-  /** Sets off the fault that has waited longest for this to happen. */
+  /** Injects the fault that has been waiting longest for this observation as its trigger, if there is one. */
   observe(observation: WorldObservation): void {
     if (this.#triggered.length === 0) return;
     const trigger = triggerOf(observation);
     const at = trigger === null ? -1 : this.#triggered.findIndex(({ when }) => when === trigger);
     const [step] = at < 0 ? [] : this.#triggered.splice(at, 1);
     if (step === undefined) return;
-    // In an event of its own: the replica is in the middle of what it does.
+    // Inject in a separate event, because the replica is in the middle of a step.
     const fault = about(step.fault, observation.replica);
     this.#options.schedule(0, `a fault at ${trigger}`, () => this.#afterBurst(step, fault));
   }
 
-  /** Ends what is still there; nothing strikes any more. */
+  /** Heals all active faults and stops injecting new ones. */
   healAll(): void {
     this.#isOver = true;
     for (const step of this.#triggered.splice(0)) {
       const waitedMs = this.#options.nowMs() - this.#startedAtMs - step.atMs;
-      this.#miss(step, `never struck: ${step.when} did not happen`, waitedMs);
+      this.#miss(step, `was never injected: ${step.when} did not happen`, waitedMs);
     }
     for (const struck of this.#injections) this.#heal(struck);
   }
@@ -184,7 +192,7 @@ export class Timeline {
       const change = legalPart(wished, world);
       const atMs = nowMs();
       if (change === null) {
-        const what = `membership: nothing, it was not legal to ${describeChange(wished) || 'change anybody'}`;
+        const what = `membership: skipped, because it was not valid to ${describeChange(wished) || 'make any change'}`;
         this.#keep({ step, injection: { atMs, healedAtMs: atMs, what, on: [] }, heal: null });
         this.#waiting -= 1;
         next();
@@ -212,7 +220,10 @@ export class Timeline {
     this.#options.onMissed(step, why, withinMs);
   }
 
-  /** Whoever names the leader waits for one. */
+  /**
+   * Resolves the targets of a fault and then proceeds. If they depend on the leader, polls until there is
+   * one.
+   */
   #whenResolved<Whom>(
     resolve: () => Whom | null,
     go: (whom: Whom) => void,
@@ -227,7 +238,7 @@ export class Timeline {
         this.#whenResolved(resolve, go, missed, patienceMs - LOOK_EVERY_MS),
       );
     } else {
-      missed(`never struck: no replica led within ${LEADER_WITHIN_MS} ms`, LEADER_WITHIN_MS);
+      missed(`was never injected: no leader was elected within ${LEADER_WITHIN_MS} ms`, LEADER_WITHIN_MS);
     }
   }
 
@@ -238,7 +249,7 @@ export class Timeline {
     const { on, atMs } = struck.injection;
     const { world, onMissed, nowMs } = this.#options;
     if (needsProcess(step.fault) && !on.some((id) => world.ranSince(id, atMs))) {
-      onMissed(step, `had no effect: nothing ran on ${on.join(', ')} while it lasted`, nowMs() - atMs);
+      onMissed(step, `had no effect: no process ran on ${on.join(', ')} while it lasted`, nowMs() - atMs);
     }
     heal();
     this.#end(struck);

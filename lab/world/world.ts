@@ -2,7 +2,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
 import type { DiskOperation, DurationRange, RottenFiles } from '../scenario/scenario.ts';
 
-/** What a link does to messages while a fault worsens it; null leaves that as it was. */
+/** The effect of a network fault on a link. A null field leaves that property unchanged. */
 export interface LinkTrouble {
   readonly latency: DurationRange | null;
   readonly lossPerMille: number | null;
@@ -10,80 +10,107 @@ export interface LinkTrouble {
   readonly bytesPerSecond?: number | null;
 }
 
-/** One direction between two replicas. */
+/** One direction of the link between two replicas. */
 export interface Link {
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
-/** What faults can do to a cluster, wherever it runs. Milliseconds are those of the world's own time. */
+/**
+ * The operations that faults can perform on a cluster, whether it is simulated or runs on real processes.
+ * Durations are measured on the world's own clock.
+ */
 export interface World {
-  /** The voters of the configuration in force, in the cluster's order. */
+  /** The voters of the current configuration, in machine order. */
   readonly replicas: readonly NodeId[];
-  /** Its learners, in the same order. */
+  /** The learners of the current configuration, in machine order. */
   readonly learners: readonly NodeId[];
-  /** Every machine, whether its replica is a member or not. */
+  /** The id of every machine, whether or not its replica is a member. */
   readonly machineIds: readonly NodeId[];
-  /** The replica that leads in the highest term and runs; null when none does. */
+  /** Returns the running replica that leads in the highest term, or null if there is none. */
   leader(): NodeId | null;
-  /** Whether a process ran on this machine at any moment from `atMs` on. */
+  /** Whether a process ran on this machine at any time since `atMs`. */
   ranSince(machine: NodeId, atMs: number): boolean;
-  /** Nothing passes these links any more, until the returned function is called. Cuts add up. */
+  /**
+   * Partitions these links until the returned function is called. A link stays down until all of its
+   * partitions have healed.
+   */
   cut(links: readonly Link[]): () => void;
-  /** They are cut and whole by turns, until the returned function is called. */
+  /** Alternately partitions and heals these links until the returned function is called. */
   flap(links: readonly Link[], turn: DurationRange): () => void;
-  /** Worsens these links, until the returned function is called. The latest counts. */
-  trouble(links: readonly Link[], trouble: LinkTrouble): () => void;
-  /** The next `times` reads (or writes, or syncs) of the replica's disk fail. */
+  /** Degrades these links until the returned function is called. If such faults overlap, the latest wins. */
+  degrade(links: readonly Link[], trouble: LinkTrouble): () => void;
+  /** Fails the next `times` reads, writes or syncs on the replica's disk. */
   failDisk(replica: NodeId, operation: DiskOperation, times: number): void;
-  /** Nothing that is or will be asked of the replica's disk is answered until the returned function is called. */
+  /** Hangs all pending and new operations on the replica's disk until the returned function is called. */
   hangDisk(replica: NodeId): () => void;
-  /** Each operation of the replica's disk takes this long until the returned function is called. The latest counts. */
+  /**
+   * Sets the latency of the replica's disk until the returned function is called. If such faults overlap, the
+   * latest wins.
+   */
   slowDisk(replica: NodeId, latency: DurationRange): () => void;
-  /** Only so many bytes more fit on the replica's disk until the returned function is called. */
+  /** Leaves only `bytesLeft` bytes free on the replica's disk until the returned function is called. */
   fillDisk(replica: NodeId, bytesLeft: number): () => void;
-  /** So many durable places of these files, or all there is of them, change on the replica's disk, whether it runs or not. */
+  /**
+   * Corrupts `places` durable locations in the given files, or all of their contents, whether or not the
+   * replica is running.
+   */
   rotDisk(replica: NodeId, what: RottenFiles, places: number | 'all'): void;
-  /** No command comes to an end in its state machine until the returned function is called. */
+  /** Blocks every command in the replica's state machine until the returned function is called. */
   hangStateMachine(replica: NodeId): () => void;
-  /** Each command takes its state machine this long until the returned function is called. The latest counts. */
+  /**
+   * Sets the time to apply each command until the returned function is called. If such faults overlap, the
+   * latest wins.
+   */
   slowStateMachine(replica: NodeId, latency: DurationRange): () => void;
-  /** Its state machine throws at the next commands; who throws is stopped, and its process started again. */
+  /**
+   * Makes the state machine throw on the next `times` commands. Each throw stops the replica, which is then
+   * restarted.
+   */
   failStateMachine(replica: NodeId, times: number): void;
-  /** An operator asks the leader, once, to hand over to this replica. */
+  /** Asks the leader, once, to transfer leadership to this replica. */
   handOver(replica: NodeId): void;
-  /** Sets both clocks of the replica's machine. */
+  /** Moves both the monotonic clock and the wall clock of the replica's machine. */
   jumpClock(replica: NodeId, byMs: number): void;
-  /** Runs its clocks fast or slow until the returned function is called. The latest counts. */
+  /**
+   * Runs the machine's clocks fast or slow until the returned function is called. If such faults overlap, the
+   * latest wins.
+   */
   bendClock(replica: NodeId, perMille: number): () => void;
-  /** Kills the process; `power` also loses what its disk was not asked to sync. */
+  /** Kills the process. With `power`, unsynced disk writes can also be lost. */
   crash(replica: NodeId, options: { readonly power: boolean }): void;
-  /** Closes the replica, as for an upgrade; its process ends once it is closed. */
+  /** Closes the replica gracefully, as for an upgrade. Its process exits once the replica has closed. */
   close(replica: NodeId): void;
   /**
-   * Nothing starts its process until the returned function is called. Then it starts, unless something else keeps it
-   * down; one that is closing as soon as it has ended.
+   * Prevents the replica's process from starting until the returned function is called. The process then
+   * starts, unless another fault keeps it down. If it is still closing, it starts after it has exited.
    */
   keepDown(replica: NodeId): () => void;
-  /** Kills the process and empties its disk. `joins`: from then on it asks members to let it in, and founds nothing. */
+  /**
+   * Kills the process and erases its disk. With `joins`, the replica afterwards asks the members to admit it
+   * and does not bootstrap.
+   */
   wipe(replica: NodeId, options?: { readonly joins: boolean }): void;
-  /** From its next start on it listens at an address that nobody had before. */
+  /** Makes the replica listen on a new, unused address from its next start on. */
   move(replica: NodeId): void;
-  /** The process of now stands still until the returned function is called. Pauses add up. */
+  /**
+   * Pauses the current process until the returned function is called. It resumes when all overlapping pauses
+   * have ended.
+   */
   pause(replica: NodeId): () => void;
   /**
-   * The machine of now stands still, and its monotonic clock, until the returned function is called; then its wall clock
-   * jumps to the true time.
+   * Suspends the machine, which stops its current process and its monotonic clock, until the returned
+   * function is called. The wall clock then jumps ahead by the time spent suspended.
    */
   suspend(replica: NodeId): () => void;
   /**
-   * An operator asks for this, again until it is so, or for too long; `onOver` is called at its end. One at a
-   * time.
+   * Has the operator request a membership change and retry until it completes or times out, and then calls
+   * `onDone`. Only one change may be in progress at a time.
    */
   changeMembership(change: OrderedChange, onOver: () => void): void;
 }
 
-/** A change of the membership with every id known. */
+/** A membership change in which all selectors have been resolved to ids. */
 export interface OrderedChange {
   readonly add: readonly NodeId[];
   readonly addLearners: readonly NodeId[];
@@ -91,6 +118,6 @@ export interface OrderedChange {
   readonly demote: readonly NodeId[];
   readonly remove: readonly NodeId[];
   readonly replace: readonly { readonly id: NodeId; readonly by: NodeId }[];
-  /** Whose metadata becomes this. */
+  /** Members whose metadata is replaced, with the new values. */
   readonly update?: readonly { readonly id: NodeId; readonly metadata: Metadata }[];
 }

@@ -1,13 +1,13 @@
 import { Holds } from '../holds.ts';
 import { ClockFile, type ClockReading, localAt } from './machine-clock.ts';
 
-/** Sets the clock of one machine, whether a process runs there or not. */
+/** Controls the clock of one machine, whether or not a process is running on it. */
 export class ClockSetter {
   readonly #file: ClockFile;
   readonly #nowMs: () => number;
   #reading: ClockReading = { trueMs: 0, localMs: 0, rate: 1, wallOffsetMs: 0 };
   #bent: { readonly rate: number }[] = [];
-  /** When it was, by the true clock; while it stands still. */
+  /** The true time at which the current suspension began. */
   #stoodStillAtMs = 0;
   readonly #suspensions = new Holds(() => {
     const nowMs = this.#nowMs();
@@ -30,7 +30,9 @@ export class ClockSetter {
     this.#set({ ...rest, localMs: localMs + byMs });
   }
 
-  /** Until the returned function is called. Of several the latest counts. */
+  /**
+   * Runs the clock at this rate until the returned function is called. If overrides overlap, the latest wins.
+   */
   bend(rate: number): () => void {
     const bent = { rate };
     this.#bent.push(bent);
@@ -41,7 +43,10 @@ export class ClockSetter {
     };
   }
 
-  /** It stands still until the returned function is called; the wall clock then shows the true time. */
+  /**
+   * Stops the clock until the returned function is called. The wall clock then jumps ahead by the time spent
+   * suspended.
+   */
   suspend(): () => void {
     if (!this.#suspensions.held) {
       this.#reading = this.#anchored();

@@ -5,33 +5,33 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import type { RecordedObservation } from './observation-record.ts';
 import type { SentError } from './sent-error.ts';
 
-/** How one process of a replica is started. */
+/** The settings with which one replica process is started. */
 export interface ReplicaSetup {
   readonly id: NodeId;
-  /** The folder of the build whose library it runs. */
+  /** The directory of the Kontiki build that the replica runs. */
   readonly build: string;
   readonly scenario: Scenario;
   readonly flags:
     | { readonly bootstrap: { readonly members: readonly BootstrapMember[] } }
     | { readonly join: { readonly seeds: readonly BootstrapMember[] } };
-  /** Where it listens, and where it is told to others. */
+  /** The address that the replica listens on and advertises. */
   readonly address: string;
   readonly routes: Routes;
-  /** Names what it leaves to chance. */
+  /** The seed and stream name for the process's random number generator. */
   readonly chance: { readonly seed: number; readonly stream: string };
-  /** Of the run, by the clock that all processes of a machine share. */
+  /** The start of the run, on the monotonic clock that all processes on the host share. */
   readonly startedAtNs: bigint;
   readonly paths: {
     readonly storage: string;
     readonly record: string;
     readonly log: string;
     readonly clock: string;
-    /** null: nobody cuts the power. */
+    /** The directory of the undo log for simulated power loss. Null if the scenario has no power loss. */
     readonly undo: string | null;
   };
 }
 
-/** Through which proxy each address is reached from here. */
+/** Maps each replica address to the proxy through which this machine reaches it. */
 export type Routes = Readonly<Record<string, string>>;
 
 export type TroubleName =
@@ -58,7 +58,7 @@ export interface TroubleOrder {
   readonly args: readonly unknown[];
 }
 
-/** What a replica's process is told. */
+/** A message from the runner to a replica process. */
 export type Order =
   | { readonly kind: 'begin'; readonly setup: ReplicaSetup; readonly troubles: readonly TroubleOrder[] }
   | {
@@ -69,16 +69,16 @@ export type Order =
     }
   | ({ readonly kind: 'trouble' } & TroubleOrder)
   | { readonly kind: 'heal'; readonly id: number }
-  /** The machine's clock was set, or runs at another rate. */
+  /** The machine's clock has jumped or changed its rate. */
   | { readonly kind: 'clock-changed' }
   | { readonly kind: 'routes'; readonly routes: Routes }
-  /** The run is over: whatever is still wrong is to be written down. */
+  /** The run is over: the process must run its final checks and record any violation. */
   | { readonly kind: 'judge' }
   | { readonly kind: 'close' };
 
-/** What it tells. */
+/** A message from a replica process to the runner. */
 export type Report =
-  /** Its program runs, and took so much time of processors until then. */
+  /** The program has started, after using this much CPU time. */
   | { readonly kind: 'begun'; readonly processorMs: number }
   | { readonly kind: 'opened'; readonly status: NodeStatus }
   | { readonly kind: 'refused'; readonly error: SentError }
@@ -91,7 +91,7 @@ export type Report =
       readonly outcome: { readonly result: unknown } | { readonly error: SentError };
     }
   | { readonly kind: 'judged' }
-  /** A trouble that ends by itself did its part once. */
+  /** An injected disk fault made one operation fail. */
   | { readonly kind: 'struck'; readonly id: number }
-  /** It was to reach an address to which no proxy leads: it would walk around the partitions. */
+  /** The replica tried to reach an address that has no proxy, which would have bypassed the partitions. */
   | { readonly kind: 'no-route'; readonly address: string };

@@ -9,19 +9,19 @@ import type { SimulatedRandom } from '../simulated/random.ts';
 
 export interface DiskTroublesOptions {
   readonly disk: Disk;
-  /** All that counts as on this disk. */
+  /** The directory whose files count towards the disk's capacity. */
   readonly directory: string;
   readonly random: SimulatedRandom;
-  /** What each write and each sync takes at least, as long as nothing slows them. */
+  /** The minimum duration of each write and sync while no slow-disk fault is active. */
   readonly latency: DurationRange;
 }
 
-/** The real disk, made to fail, to hang, to take its time and to run full. */
+/** Wraps the real disk so that it can be made to fail, hang, slow down or fill up. */
 export class DiskTroubles {
   readonly #options: DiskTroublesOptions;
   #slownesses: { readonly latency: DurationRange }[] = [];
   #failures: { readonly operation: DiskOperation; times: number; readonly struck: () => void }[] = [];
-  /** How many bytes fit; of several bounds the least counts. */
+  /** The capacity limits of the active faults. The smallest applies. */
   #capacities: { readonly bytes: number; readonly struck: () => void }[] = [];
   #waiting: (() => void)[] = [];
   readonly #hangs = new Holds(() => {
@@ -32,7 +32,7 @@ export class DiskTroubles {
     this.#options = options;
   }
 
-  /** @param struck - called at each operation that fails of it. */
+  /** Fails the next `times` operations of this kind, and calls `onFailure` for each. */
   failNext(operation: DiskOperation, times: number, struck: () => void): () => void {
     const failure = { operation, times, struck };
     this.#failures.push(failure);
@@ -53,7 +53,7 @@ export class DiskTroubles {
     };
   }
 
-  /** @param struck - called at each write that does not fit. */
+  /** Limits the disk to `bytes` in total, and calls `onFailure` for each write that does not fit. */
   fill(bytes: number, struck: () => void): () => void {
     const capacity = { bytes, struck };
     this.#capacities.push(capacity);
@@ -124,7 +124,10 @@ export class DiskTroubles {
     };
   }
 
-  /** @param operation - which faults strike it; null: none do. */
+  /**
+   * Runs one disk operation under the active faults. If `operation` is null, it can hang or be delayed but
+   * never fails.
+   */
   async #pass<T>(operation: DiskOperation | null, act: () => Promise<T>): Promise<T> {
     if (this.#hangs.held) await this.#released();
     if (operation !== null) this.#strike(operation);
@@ -139,7 +142,7 @@ export class DiskTroubles {
     failure.times -= 1;
     if (failure.times === 0) this.#failures = this.#failures.filter((other) => other !== failure);
     failure.struck();
-    throw deviceError('EIO', `${operation}, by order of the lab`);
+    throw deviceError('EIO', `${operation}, injected by the lab`);
   }
 
   #released(): Promise<void> {
@@ -149,14 +152,17 @@ export class DiskTroubles {
   #takesTime(operation: DiskOperation | null): Promise<void> | undefined {
     const slowness = this.#slownesses.at(-1);
     const latency = slowness?.latency ?? this.#options.latency;
-    // What was written lately is read from memory.
+    // Reads have no base latency, because recently written data comes from the page cache.
     if (latency.toMs === 0 || (operation === 'read' && slowness === undefined)) return undefined;
     const ms = this.#options.random.duration(rangeUs(latency)) / 1000;
     return new Promise((resolve) => setTimeout(resolve, ms));
   }
 }
 
-/** In all files below. Whatever goes while we look counts as nothing. */
+/**
+ * Returns the total size of all files under a directory. Files that are removed during the scan count as
+ * empty.
+ */
 export function bytesIn(directory: string): number {
   try {
     const paths = readdirSync(directory, { recursive: true, withFileTypes: true })

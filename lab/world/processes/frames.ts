@@ -4,7 +4,7 @@ import { deserialize, serialize } from 'node:v8';
 const LENGTH_BYTES = 4;
 const CHUNK_BYTES = 1024 * 1024;
 
-/** Hands one more value to the system, at the end of an open file. */
+/** Appends one serialized, length-prefixed value to an open file, with a synchronous write. */
 export function appendFrame(file: number, value: unknown): void {
   const body = serialize(value);
   const frame = Buffer.allocUnsafe(LENGTH_BYTES + body.length);
@@ -13,7 +13,10 @@ export function appendFrame(file: number, value: unknown): void {
   writeSync(file, frame);
 }
 
-/** The values of a file, in order. A process that was killed may have left the beginning of one more, which is none. */
+/**
+ * Reads the values in a file, in order. An incomplete last frame, which a killed process can leave, is
+ * ignored.
+ */
 export function* readFrames(path: string): Generator<unknown> {
   const file = openSync(path, 'r');
   try {

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /**
- * Below the ports that systems give to outgoing connections, one of which would take such a port before whoever was told of it
- * listens there.
+ * The port range lies below the ephemeral ports. Otherwise an outgoing connection could take a chosen port
+ * before the caller listens on it.
  */
 const FROM = 15_000;
 const TO = 32_000;
 
-/** TCP ports on the loopback address that were free a moment ago, each another one. */
+/** Returns distinct TCP ports that were free on the loopback address a moment ago. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {

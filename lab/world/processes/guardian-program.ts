@@ -4,8 +4,9 @@ import { setTimeout as passed } from 'node:timers/promises';
 import { beganAt, sameProcess } from './process-age.ts';
 
 /**
- * Outlives whoever started it, and ends what that left behind. It reads a line for each process to end, and `done` from whoever
- * cleaned up by itself; a pipe that breaks without that says that nobody did, however its end came.
+ * A watchdog process that outlives the runner and cleans up after it. Each line on stdin names a process to
+ * kill or a proxy to delete, and `done` means that the runner cleaned up itself. If stdin closes without
+ * `done`, the runner has died, and the watchdog does the cleanup.
  */
 const [directory = ''] = process.argv.slice(2);
 const watched = new Map<number, string>();
@@ -24,7 +25,8 @@ createInterface({ input: process.stdin })
     if (isDone) return;
     for (const [pid, began] of watched) if (sameProcess(pid, began)) kill(pid);
     for (const url of proxies) fetch(url, { method: 'DELETE' }).catch(() => {});
-    // A process that was begun in the last moment, and that nobody told of, ends by itself, and makes its folder until then.
+    // Keep removing the directory for a while. A process that was spawned too late to be registered exits by
+    // itself, but may recreate its directory first.
     const untilMs = performance.now() + LINGERS_MS;
     while (performance.now() < untilMs) {
       remove();
@@ -36,7 +38,7 @@ function remove(): void {
   try {
     rmSync(directory, { recursive: true, force: true });
   } catch {
-    // Somebody writes there in this very moment: the next time.
+    // A process is still writing to the directory. The next attempt will remove it.
   }
 }
 
@@ -44,6 +46,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // It ended by itself in this very moment.
+    // The process has just exited by itself.
   }
 }

@@ -2,20 +2,22 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 
-/** Sees to it that no process and no directory outlives this process, even if that is killed. */
+/**
+ * Starts a watchdog that removes a run's child processes and directory if this process dies, even by SIGKILL.
+ */
 export class Guardian {
   readonly #process: ChildProcess;
 
-  /** @param directory - is removed if we do not come to it. */
+  /** @param directory - The directory to remove if this process dies before it has cleaned up. */
   constructor(directory: string) {
     const program = fileURLToPath(new URL('./guardian-program.js', import.meta.url));
-    // In a session of its own: a Ctrl-C at the terminal reaches everybody else.
+    // Detach the watchdog into its own session, so that it survives a Ctrl-C at the terminal.
     this.#process = spawn(process.execPath, [program, directory], {
       detached: true,
       stdio: ['pipe', 'ignore', 'ignore'],
     });
     this.#process.unref();
-    // It waits for the end of this pipe, and we for nothing of it.
+    // The watchdog waits for this pipe to close. The pipe must not keep this process alive.
     (this.#process.stdin as Socket | null)?.unref();
   }
 
@@ -23,12 +25,12 @@ export class Guardian {
     this.#process.stdin?.write(`${pid}\n`);
   }
 
-  /** Of a server that others use as well: it goes by this address of its API. */
+  /** Registers a proxy, by its API URL, to be deleted from a Toxiproxy server that may be shared. */
   watchProxy(url: string): void {
     this.#process.stdin?.write(`${url}\n`);
   }
 
-  /** Everything was ended here. */
+  /** Stops the watchdog, because this process has cleaned up. */
   dismiss(): void {
     this.#process.stdin?.end('done\n');
   }

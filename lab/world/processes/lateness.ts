@@ -1,14 +1,17 @@
 const LOOK_EVERY_MS = 20;
-/** What every event loop is late now and then. */
+/** Delays up to this length are normal for any event loop, and are not reported. */
 const NO_MATTER_MS = 10;
 
-/** A time in which a process did not get to run, though it wanted to. */
+/** An interval during which a process was ready to run but was not scheduled. */
 export interface Withheld {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** Tells whenever this process got to run later than it should have. Keeps no process alive. @returns how to stop. */
+/**
+ * Calls `onDelay` whenever this process's event loop runs late. Does not keep the process alive. Returns a
+ * function that stops watching.
+ */
 export function watchLateness(nowMs: () => number, late: (withheld: Withheld) => void): () => void {
   let dueAt = nowMs() + LOOK_EVERY_MS;
   const timer = setInterval(() => {
@@ -20,7 +23,7 @@ export function watchLateness(nowMs: () => number, late: (withheld: Withheld) =>
   return () => clearInterval(timer);
 }
 
-/** How much of that falls within the given time. */
+/** Returns how many milliseconds of the given delays fall within the interval. */
 export function withheldWithin(all: readonly Withheld[], { fromMs, toMs }: Withheld): number {
   return all.reduce(
     (sum, one) => sum + Math.max(0, Math.min(one.toMs, toMs) - Math.max(one.fromMs, fromMs)),

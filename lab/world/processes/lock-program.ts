@@ -1,6 +1,6 @@
 import { nodeDisk } from '../../../src/doors/node-disk.ts';
 
-/** Ends with 0 if the folder is locked by somebody else. */
+/** This program exits with code 0 if another process holds the lock on the given directory. */
 const [folder = ''] = process.argv.slice(2);
 process.exitCode = await nodeDisk()
   .lock(folder)

@@ -2,22 +2,25 @@ import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 import type { Clock, TimerHandle } from '../../../src/doors/clock.ts';
 import { nodeClock } from '../../../src/doors/node-clock.ts';
 
-/** How a machine's clock goes: `local = localMs + (true - trueMs) * rate`. Milliseconds. */
+/** The state of a machine's clock, in milliseconds: `local = localMs + (true - trueMs) * rate`. */
 export interface ClockReading {
   readonly trueMs: number;
   readonly localMs: number;
   readonly rate: number;
-  /** By how much the wall clock is ahead of the monotonic one, beside its epoch. */
+  /** How far the wall clock is ahead of the monotonic clock, apart from the fixed epoch. */
   readonly wallOffsetMs: number;
 }
 
 const BYTES = 4 * Float64Array.BYTES_PER_ELEMENT;
-/** A process that did not ask for so long may have stood still, and its clock may have been set meanwhile. */
+/**
+ * The clock file is read again after this long without a call: the process may have been paused, and its
+ * clock changed in the meantime.
+ */
 const LOOK_AFTER_MS = 2;
 
 /**
- * The clock of a machine stands in a file, so that a process which stood still sees at its first look how long that was by
- * its own clock, before any message could tell it.
+ * The file that stores a machine's clock state. Using a file lets a resumed process see the correct local
+ * time on its first clock read, before any IPC message could reach it.
  */
 export class ClockFile {
   readonly #file: number;
@@ -47,7 +50,10 @@ export function localAt({ trueMs, localMs, rate }: ClockReading, nowMs: number):
   return localMs + (nowMs - trueMs) * rate;
 }
 
-/** The door of time of a process on such a machine. Timers are due by the machine's clock, whatever becomes of that. */
+/**
+ * The `Clock` of a replica process. Timers are due by the machine's clock, and follow its jumps and rate
+ * changes.
+ */
 export class MachineClock implements Clock {
   readonly #real = nodeClock();
   readonly #file: ClockFile;
@@ -55,7 +61,7 @@ export class MachineClock implements Clock {
   #reading: ClockReading;
   #lookedAt = 0;
 
-  /** @param trueNow - milliseconds of the run. */
+  /** @param trueNow - Returns the true time in milliseconds since the start of the run. */
   constructor(
     path: string,
     private readonly trueNow: () => number,
@@ -93,7 +99,7 @@ export class MachineClock implements Clock {
     this.#real.endOfTurn(callback);
   }
 
-  /** It was set, or runs at another rate: each timer has another moment. */
+  /** Reloads the clock state after a jump or a rate change, and reschedules every timer. */
   changed(): void {
     this.#reading = this.#file.read();
     for (const [handle, timer] of this.#timers) {
@@ -122,5 +128,5 @@ interface Timer {
   armed: TimerHandle | null;
 }
 
-/** 2026: as in the simulation, no program may care which day it is. */
+/** The start of 2026. As in the simulation, programs must not depend on the real date. */
 const EPOCH_MS = 1_767_225_600_000;

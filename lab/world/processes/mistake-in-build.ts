@@ -7,26 +7,29 @@ const PROGRAM = `
 try {
   const [kontiki, storage, transport] = await Promise.all(process.argv.slice(1).map((file) => import(file)));
   const isKontiki = kontiki.RaftNode && storage.fileStorage && transport.tcpTransport;
-  process.stdout.write(isKontiki ? 'sound' : 'it is another program');
+  process.stdout.write(isKontiki ? 'valid' : 'it is another program');
 } catch (error) {
   process.stdout.write(String(error.message).split('\\n')[0]);
 }
 process.exit();`;
 
-/** The files of a build that a replica runs. */
+/** Returns the URLs of the entry points that a replica loads from a build. */
 export function libraryFiles(build: string): string[] {
   return ['index.js', 'storage/index.js', 'transport/index.js'].map(
     (file) => pathToFileURL(join(build, 'src', file)).href,
   );
 }
 
-/** Why no replica can run this build; null: it can. Found out in a process of its own, as it may do anything. */
+/**
+ * Returns the reason why a replica cannot run this build, or null if it can. The build is loaded in a child
+ * process, because it may run arbitrary code.
+ */
 export function mistakeInBuild(build: string): Promise<string | null> {
   return new Promise((resolve) => {
     const words = ['--input-type=module', '-e', PROGRAM, ...libraryFiles(build)];
     execFile(process.execPath, words, { timeout: LOADED_WITHIN_MS }, (error, said) => {
-      if (said === 'sound') resolve(null);
-      else resolve(said || (error === null ? 'it ends by itself' : 'it does not load'));
+      if (said === 'valid') resolve(null);
+      else resolve(said || (error === null ? 'it exits while loading' : 'it does not load'));
     });
   });
 }

@@ -1,6 +1,9 @@
 import type { Observation } from '../../../src/node/observing/observation.ts';
 
-/** Picks what whoever plays the faults has to know at once; all the rest can be read later. */
+/**
+ * Selects the observations that the runner needs immediately to inject faults. All others are read from the
+ * record after the run.
+ */
 export class News {
   #lastStep = '';
 

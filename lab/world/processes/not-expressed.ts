@@ -1,32 +1,32 @@
 import type { Scenario } from '../../scenario/scenario.ts';
 import { hasOutside } from '../../workload/outside.ts';
 
-/** Toxiproxy counts in kB a second. */
+/** The lowest bandwidth limit that Toxiproxy supports, because it counts in kB per second. */
 const NARROWEST = 1000;
 
-/** What a scenario asks for and processes of an operating system cannot be given, each in a phrase. */
+/** Lists the features of a scenario that cannot be reproduced on real processes, with one phrase for each. */
 export function notExpressed({ cluster, network, timeline, workload }: Scenario): string[] {
   const faults = timeline.map(({ fault }) => fault);
   const links = [network, ...faults.filter((fault) => fault.kind === 'network')];
   const isLevel = cluster.backend === 'level';
   const seen = {
-    'several groups in a process: each has the first alone': (cluster.groups ?? 1) > 1,
-    'lost messages: TCP sends them again': links.some(({ lossPerMille }) => (lossPerMille ?? 0) > 0),
-    'messages that arrive twice: TCP drops them': links.some(
+    'several groups per process: each process runs only the first group': (cluster.groups ?? 1) > 1,
+    'lost messages: TCP retransmits them': links.some(({ lossPerMille }) => (lossPerMille ?? 0) > 0),
+    'duplicated messages: TCP discards the duplicates': links.some(
       ({ duplicatePerMille }) => (duplicatePerMille ?? 0) > 0,
     ),
-    'links narrower than 1 kB a second: they have that': links.some(
+    'bandwidth below 1 kB per second: such links get 1 kB per second': links.some(
       ({ bytesPerSecond }) => (bytesPerSecond ?? NARROWEST) < NARROWEST,
     ),
-    'connections of outside clients that break with an answer':
+    'connections of external clients that break just before a response':
       hasOutside(workload) && workload.lostAnswersPerMille > 0,
-    'writes that a power cut tears: what was not synced is lost as a whole': faults.some(
+    'torn writes on power loss: unsynced writes are lost completely': faults.some(
       (fault) => !isLevel && fault.kind === 'crash' && fault.power,
     ),
-    'power cuts: what LevelDB did not sync stays in memory of the system': faults.some(
+    'power loss with LevelDB: its unsynced writes survive in the page cache': faults.some(
       (fault) => isLevel && fault.kind === 'crash' && fault.power,
     ),
-    'disks that fail, hang, run full or are slow: LevelDB asks the system itself': faults.some(
+    'failing, hanging, full or slow disks with LevelDB: it accesses the file system directly': faults.some(
       (fault) => isLevel && fault.kind === 'disk' && fault.how !== 'rots',
     ),
   };

@@ -2,7 +2,9 @@ import type { Observation } from '../../../src/node/observing/observation.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import { arrivedError, type SentError, sentError } from './sent-error.ts';
 
-/** What of a step is written down: all that the checkers of a whole cluster look at. */
+/**
+ * The fields of the Raft state that are recorded for each step: those that the cluster-wide checkers read.
+ */
 const SEEN = [
   'self',
   'role',
@@ -16,7 +18,7 @@ const SEEN = [
   'stall',
 ] as const satisfies readonly (keyof RaftState)[];
 
-/** An observation as plain data, for a file or another process. */
+/** An observation as plain data, which can be written to a file or sent to another process. */
 export type RecordedObservation =
   | Exclude<Observation, { readonly kind: 'step' | 'write-failed' | 'stopped' }>
   | { readonly kind: 'step'; readonly state: object }
@@ -54,7 +56,8 @@ function seenOf(state: RaftState): object {
   const committed = configurations.findLastIndex(({ index }) => index <= commitIndex);
   return {
     ...seen,
-    // A leader may commit by one of them, and enter the next in the same step.
+    // Keep the last committed configuration too: a leader can commit under one configuration and append the
+    // next in the same step.
     configurations: configurations.slice(Math.max(committed, 0)),
     unissued: unissued !== null,
     progress:
@@ -64,11 +67,14 @@ function seenOf(state: RaftState): object {
   };
 }
 
-/** A checker that looks at more would judge by what is not there, and find nothing. */
+/**
+ * Throws when a checker reads a field that was not recorded. The checker would otherwise see `undefined` and
+ * silently pass.
+ */
 const onlyWhatWasSeen: ProxyHandler<object> = {
   get(state, name) {
     if (typeof name === 'string' && !(name in state))
-      throw new Error(`${name} of a step is not written down`);
+      throw new Error(`the field ${name} of a step is not recorded`);
     return Reflect.get(state, name);
   },
 };

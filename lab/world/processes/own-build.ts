@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The folder of this very build. */
+/** The root directory of the build that is currently running. */
 export const ownBuild = resolve(fileURLToPath(new URL('../../../', import.meta.url)));

@@ -1,10 +1,10 @@
 /**
- * The machine, or the Toxiproxy that a run was told to use, did not give what processes need. No fault of the lab, and no verdict: the
- * message says what to do.
+ * The host, or the external Toxiproxy server, could not provide what a run on real processes needs. This is
+ * neither a bug in the lab nor a test result. The message says what to do.
  */
 export class PlaceRefused extends Error {
   constructor(message: string, cause: unknown) {
     super(message, { cause });
-    this.name = 'PlaceRefused';
+    this.name = 'SandboxUnavailable';
   }
 }

@@ -20,18 +20,21 @@ import { ProxiedLinks } from './proxied-links.ts';
 export interface PlaceOptions {
   readonly scenario: Scenario;
   readonly seed: number;
-  /** Of a Toxiproxy that runs already. Default: one of our own. */
+  /** The API URL of a running Toxiproxy server. Default: the run starts its own. */
   readonly toxiproxy?: string | undefined;
 }
 
-/** Where the processes of one run live: a folder, addresses, and proxies between them. */
+/**
+ * The resources of one run on real processes: a temporary directory, an address for each machine, and the
+ * proxies between the machines.
+ */
 export class Place {
   readonly folder: string;
   readonly guardian: Guardian;
   readonly startedAtNs = process.hrtime.bigint();
-  /** Called when the machine let the proxies wait. */
+  /** Called when the host did not schedule the proxy process in time. */
   onLateProxies: (late: Withheld) => void = () => {};
-  /** The first thing that went wrong with the place itself; the run is worth nothing then. */
+  /** The first failure of the sandbox itself. If it is set, the run's result is invalid. */
   failure: Error | null = null;
   readonly #machines: readonly NodeId[];
   readonly #addresses = new Map<NodeId, string>();
@@ -42,7 +45,7 @@ export class Place {
 
   private constructor({ cluster }: Scenario) {
     this.folder = join(tmpdir(), `kontiki-run-${randomBytes(6).toString('hex')}`);
-    // First: whenever this process ends from here on, somebody removes the folder.
+    // Start the watchdog first, so that the directory is removed no matter when this process dies.
     this.guardian = new Guardian(this.folder);
     try {
       mkdirSync(this.folder, { mode: 0o700 });
@@ -65,16 +68,16 @@ export class Place {
   }
 
   get links(): ProxiedLinks {
-    if (this.#links === null) throw new Error('this place is not ready');
+    if (this.#links === null) throw new Error('the sandbox is not ready');
     return this.#links;
   }
 
-  /** Milliseconds of the run. */
+  /** Returns the milliseconds since the start of the run. */
   nowMs(): number {
     return Number((process.hrtime.bigint() - this.startedAtNs) / 1000n) / 1000;
   }
 
-  /** Its timers end with the place. */
+  /** A clock whose timers are cancelled when the sandbox closes. */
   get clock(): Clock {
     return {
       ...nodeClock(),
@@ -113,7 +116,7 @@ export class Place {
     return address;
   }
 
-  /** Gives it an address that nobody had before. */
+  /** Gives the machine a new, unused address. */
   async move(machine: NodeId): Promise<void> {
     const [port] = await freePorts(1);
     const address = `127.0.0.1:${port}`;
@@ -121,17 +124,25 @@ export class Place {
     this.#addresses.set(machine, address);
   }
 
-  /** @throws where the links were not what they were asked to be: what was seen then says nothing. */
+  /**
+   * Verifies that the proxies are still configured as requested.
+   *
+   * @throws if they are not, or if the sandbox failed earlier. The run's observations are then meaningless.
+   */
   async confirm(): Promise<void> {
     await this.links.confirm();
     if (this.failure !== null) throw this.failure;
   }
 
-  /** The processes of the replicas have ended. @param keep - leaves the folder there for whoever wants to look. */
+  /**
+   * Releases the sandbox. Call it after the replica processes have exited.
+   *
+   * @param keep - Leaves the directory in place for inspection.
+   */
   async close({ keep }: { readonly keep: boolean }): Promise<void> {
     this.#isOver = true;
     for (const timer of this.#timers) this.#clear(timer);
-    // On a server of somebody else's nothing of ours stays.
+    // Remove this run's proxies, because the Toxiproxy server may be shared.
     await this.#links?.close().catch((error: unknown) => this.fail(error));
     this.#proxies?.kill('SIGKILL');
     if (!keep) rmSync(this.folder, { recursive: true, force: true, maxRetries: 10 });
@@ -166,7 +177,7 @@ export class Place {
     this.#proxies = proxies;
     if (proxies.pid !== undefined) this.guardian.watch(proxies.pid);
     const gone = once(proxies, 'exit').then(() => {
-      throw new Error('the process of the proxies ended before it listened');
+      throw new Error('the proxy process exited before it started listening');
     });
     const [url] = (await Promise.race([once(proxies, 'message'), gone])) as [string];
     gone.catch(() => {});
@@ -181,7 +192,7 @@ export class Place {
 function noFolder(error: unknown): PlaceRefused {
   const why = error instanceof Error ? error.message : String(error);
   return new PlaceRefused(
-    `a run needs a folder in ${tmpdir()} (${why}): set TMPDIR to one that can be written`,
+    `cannot create the run's directory in ${tmpdir()} (${why}): set TMPDIR to a writable directory`,
     error,
   );
 }

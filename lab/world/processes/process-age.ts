@@ -1,13 +1,16 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
-/** Says apart two processes that had the same number one after the other; null: there is none. */
+/**
+ * Returns the start time of a process, which distinguishes it from a later process with the same pid. Returns
+ * null if there is no such process.
+ */
 export function beganAt(pid: number): string | null {
   try {
     if (process.platform !== 'linux') {
       return execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim() || null;
     }
-    // The second field is a name, in parentheses, with whatever its program put there.
+    // The second field is the command name in parentheses, which can contain any character.
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(')').at(-1)?.trim().split(' ') ?? [];
     return fields[0] === 'Z' ? null : (fields[19] ?? null);
   } catch {

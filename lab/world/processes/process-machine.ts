@@ -27,49 +27,58 @@ export interface ProcessMachineOptions extends MachineHooks {
   readonly id: NodeId;
   readonly scenario: Scenario;
   readonly seed: number;
-  /** Folders of the builds that it runs, the next each time that its replica was closed. */
+  /**
+   * The directories of the builds that this machine runs. It moves on to the next build each time its replica
+   * is closed.
+   */
   readonly builds: readonly string[];
-  /** All that is kept of this machine. */
+  /** The directory that holds all of this machine's files. */
   readonly folder: string;
   readonly startedAtNs: bigint;
   readonly nowMs: () => number;
   readonly guardian: Guardian;
-  /** Where the replica of a machine is told to be. */
+  /** Returns the advertised address of a machine's replica. */
   readonly addressOf: (machine: NodeId) => string;
-  /** Gives it another address; resolves once others reach it there. */
+  /** Gives the machine a new address. Resolves once the other machines can reach it there. */
   readonly moved: (machine: NodeId) => Promise<void>;
-  /** Whether others are kept from hearing that its connections end. Resolves once it is so. */
+  /**
+   * Sets whether other machines are prevented from seeing this machine's connections close. Resolves once
+   * that is in effect.
+   */
   readonly silence: (isSilent: boolean) => Promise<void>;
   readonly routes: () => Routes;
-  /** A process began to write down what it does, in this file. */
+  /** Called with the path of the file in which a new process records its observations. */
   readonly records: (path: string) => void;
-  /** The machine let a process here wait, though no fault did. */
+  /** Called when the host delayed this machine's process and no fault was the cause. */
   readonly withheld: (withheld: Withheld) => void;
-  /** It did what no fault explains. */
+  /** Called when the process fails in a way that no injected fault explains. */
   readonly failed: (sentence: string) => void;
-  /** Called when a second process got the right to its storage, which is tried once; null: it is not. */
+  /**
+   * Called if a second process manages to lock this machine's storage, which is attempted once. If null, no
+   * attempt is made.
+   */
   readonly startedTwice: (() => void) | null;
 }
 
 const LOOK_EVERY_MS = 100;
 
-/** What is asked of a node here: all that the lab asks of any. */
+/** All the node methods that the lab calls. */
 type AskedNode = Pick<OperatedNode, 'changeMembership' | 'transferLeadership'> & ServingNode;
 
-/** One replica in a process of the operating system, with a folder and an address of its own. */
+/** A machine that runs its replica in an operating-system process, with its own directory and address. */
 export class ProcessMachine implements Machine {
   readonly id: NodeId;
   readonly #options: ProcessMachineOptions;
   readonly #random: SimulatedRandom;
   readonly #clock: ClockSetter;
   #process: ReplicaProcess | null = null;
-  /** A process runs here, or is about to. */
+  /** Whether a process is running or about to start. */
   #isWanted = false;
   #isClosing = false;
   #starts = 0;
   #closes = 0;
   #diedAtMs: number | null = null;
-  /** When the process was asked for; null: its program runs. */
+  /** When the process was spawned. Null once its program has started. */
   #askedAtMs: number | null = null;
   #giveFlags: () => EntryFlags;
   #flags: EntryFlags | null = null;
@@ -77,7 +86,10 @@ export class ProcessMachine implements Machine {
   readonly #troubles = new TroubleBook();
   readonly #stillness: { fromMs: number; toMs: number }[] = [];
   #judged: () => void = () => {};
-  /** What has to be over before the next process begins: the end of the one before, and what then becomes of the disk. */
+  /**
+   * Resolves when the next process may start: the previous one has exited, and any resulting changes to the
+   * disk are done.
+   */
   #ready: Promise<void> = Promise.resolve();
 
   constructor(options: ProcessMachineOptions) {
@@ -143,7 +155,7 @@ export class ProcessMachine implements Machine {
     const process = this.#process;
     this.#process = null;
     const isSettled = this.#options.silence(power);
-    // A process that dies is survived by its kernel, which ends its connections; who has no power says nothing.
+    // When a process dies, the kernel closes its connections. After a power loss, its peers receive nothing.
     process?.kill(power ? isSettled : undefined);
     this.#after(async () => {
       await process?.ended;
@@ -177,12 +189,12 @@ export class ProcessMachine implements Machine {
         this.#isClosing = true;
         this.#closes += 1;
         let patienceMs = withinMs;
-        // Only while it runs: one that is paused hears of it later.
+        // Count down only while the process runs: a paused process receives the close request later.
         const patience = setInterval(() => {
           if (!process.standsStill) patienceMs -= LOOK_EVERY_MS;
           if (patienceMs > 0) return;
           clearInterval(patience);
-          ended('its process has not ended');
+          ended('its process has not exited');
         }, LOOK_EVERY_MS);
         process.ended.then(() => {
           clearInterval(patience);
@@ -256,7 +268,7 @@ export class ProcessMachine implements Machine {
     };
   }
 
-  /** Whether it was by a fault that its process did not run then. */
+  /** Whether a fault had paused the process at any time during this interval. */
   stoodStillIn({ fromMs, toMs }: Withheld): boolean {
     return this.#stillness.some((one) => one.fromMs < toMs && one.toMs > fromMs);
   }
@@ -266,19 +278,19 @@ export class ProcessMachine implements Machine {
     const goOn = this.#clock.suspend();
     const end = this.pause();
     return () => {
-      // Before the process runs again, so that its first look at the clock tells the truth.
+      // Update the clock before resuming the process, so that its first clock read is correct.
       goOn();
       end();
       process?.tell({ kind: 'clock-changed' });
     };
   }
 
-  /** Others are reached at other places. */
+  /** Sends the current proxy routes to the process, after another machine has changed its address. */
   tellRoutes(): void {
     this.#process?.tell({ kind: 'routes', routes: this.#options.routes() });
   }
 
-  /** What it finds wrong with itself at the end is written down by then. */
+  /** Makes the process run its final checks. Resolves once it has recorded any violation, or has exited. */
   async judge(): Promise<void> {
     const process = this.#process;
     if (!process?.status) return;
@@ -289,7 +301,7 @@ export class ProcessMachine implements Machine {
     await Promise.race([judged, process.ended]);
   }
 
-  /** Its process, and what it did to the disk, are over. */
+  /** Kills the process, and resolves once it has exited and all pending changes to the disk are done. */
   async end(): Promise<void> {
     this.crash({ power: false });
     await this.#ready;
@@ -306,7 +318,7 @@ export class ProcessMachine implements Machine {
 
   #after(next: () => void | Promise<void>): void {
     this.#ready = this.#ready.then(next).catch((error: unknown) => {
-      this.#options.failed(`what was to become of the machine ${this.id} failed: ${String(error)}`);
+      this.#options.failed(`a lifecycle step of machine ${this.id} failed: ${String(error)}`);
     });
   }
 
@@ -326,12 +338,15 @@ export class ProcessMachine implements Machine {
         this.#onReport(report, struckBefore);
       },
       onEnd: (how) => {
-        if (!this.#isClosing) this.#options.failed(`the process of ${this.id} ended by itself, ${how}`);
+        if (!this.#isClosing) this.#options.failed(`the process of ${this.id} exited unexpectedly, ${how}`);
       },
     });
   }
 
-  /** What a start takes beside processors is for want of them, also where it is over before the program runs. */
+  /**
+   * Reports any startup time beyond the CPU time used as a scheduling delay. This also applies if the process
+   * is killed before its program starts.
+   */
   #noteStart(processorMs: number): void {
     if (this.#askedAtMs === null) return;
     const withheld = { fromMs: this.#askedAtMs + processorMs, toMs: this.#options.nowMs() };
@@ -344,7 +359,7 @@ export class ProcessMachine implements Machine {
     if (startedTwice === null) return;
     const running = this.#process;
     const tried = isLocked(this.#storage).then((isRefused) => {
-      // Once the first has died the storage is free.
+      // The lock is legitimately free if the first process has died in the meantime.
       if (!isRefused && this.#process === running) startedTwice();
     });
     this.#after(() => tried);
@@ -364,11 +379,11 @@ export class ProcessMachine implements Machine {
       case 'refused': {
         const { name, message } = report.error;
         if (this.#troubles.struck > struckBefore) this.#options.kept();
-        else this.#options.failed(`${this.id} did not open: ${name}: ${message}`);
+        else this.#options.failed(`${this.id} failed to open: ${name}: ${message}`);
         break;
       }
       case 'no-route':
-        this.#options.failed(`${this.id} was to reach ${report.address}, to which no proxy leads`);
+        this.#options.failed(`${this.id} tried to reach ${report.address}, which has no proxy`);
         break;
       case 'judged':
         this.#judged();

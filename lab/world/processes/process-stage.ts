@@ -28,13 +28,18 @@ export interface ProcessStageOptions extends StageHooks {
   readonly scenario: Scenario;
   readonly seed: number;
   readonly place: Place;
-  /** Folders of the builds that a machine runs, the next each time that its replica was closed. */
+  /**
+   * Returns the directories of the builds that a machine runs. It moves on to the next build each time its
+   * replica is closed.
+   */
   readonly buildsOf: (machine: NodeId) => readonly string[];
 }
 
 const SLICE_MS = 20;
 
-/** Replicas in processes of their own, in real time. What they did is judged when all is over. */
+/**
+ * Runs each replica in its own process, in real time. The recorded observations are checked after the run.
+ */
 export class ProcessStage implements Stage {
   readonly cluster: Cluster<ProcessMachine>;
   readonly clients: KvClients;
@@ -85,7 +90,7 @@ export class ProcessStage implements Stage {
           startedTwice:
             id === 'n1'
               ? () => {
-                  const sentence = `two processes had the storage of ${id} open`;
+                  const sentence = `two processes had the storage of ${id} open at the same time`;
                   this.found({ checker: oneProcess.name, sentence, atMs: nowMs() });
                 }
               : null,
@@ -114,7 +119,7 @@ export class ProcessStage implements Stage {
         const { clock } = place;
         const beside = placeOf(client, this.cluster.machineIds);
         const overTcp = tcpDial({ clock, tls: null, ...dialTiming });
-        // Through the proxies; an address without one leads nowhere.
+        // Dial through the proxies. An address without a proxy is unreachable.
         const dial: Dial = ({ id, address }, ...rest) =>
           overTcp({ id, address: place.links.routesOf(beside)[address] ?? 'no route' }, ...rest);
         const chances = random.stream(`client ${client}`);
@@ -185,7 +190,7 @@ export class ProcessStage implements Stage {
     return this.judge.read() ?? this.judge.finish(this.nowMs);
   }
 
-  /** All processes end. */
+  /** Kills all processes, and resolves once they have exited. */
   end(): Promise<void> {
     this.#stopWatching();
     this.#ended ??= Promise.all([...this.cluster.machines.values()].map((machine) => machine.end())).then(
@@ -194,7 +199,10 @@ export class ProcessStage implements Stage {
     return this.#ended;
   }
 
-  /** After the end. What the replicas did is judged whatever was late, and comes first. */
+  /**
+   * Revises the violation after `end()`. A violation in the replicas' records takes precedence over one found
+   * during the run, and a missed deadline becomes undecided if the host was overloaded.
+   */
   settle(): void {
     const late = this.#violation;
     if (late !== null) this.#violation = this.judge.read() ?? this.judge.excuse(late);

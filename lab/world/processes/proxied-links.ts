@@ -9,23 +9,23 @@ import type { Routes } from './control.ts';
 import { PlaceRefused } from './place-refused.ts';
 
 export interface ProxiedLinksOptions {
-  /** Of the API of a Toxiproxy. */
+  /** The URL of a Toxiproxy API. */
   readonly url: string;
-  /** Begins the names of the proxies, on a server that others use as well. */
+  /** The prefix for proxy names, which keeps them unique on a shared server. */
   readonly prefix: string;
-  /** Called before each proxy is made. */
+  /** Called before each proxy is created. */
   readonly made: (name: string, url: string) => void;
   readonly network: NetworkSpec;
   readonly random: SimulatedRandom;
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
-  /** Toxiproxy did not do what it was asked for. */
+  /** Called when a Toxiproxy request fails. */
   readonly failed: (error: unknown) => void;
 }
 
-/** Longer than any run. */
+/** A delay that is longer than any run. */
 const FOR_GOOD_MS = 24 * 60 * 60 * 1000;
 
-/** As the API tells it. */
+/** A proxy as the Toxiproxy API reports it. */
 interface ToldProxy {
   readonly enabled: boolean;
   readonly toxics: readonly unknown[];
@@ -33,7 +33,7 @@ interface ToldProxy {
 
 type WantedToxic = Pick<ICreateToxicBody<object>, 'type' | 'stream' | 'attributes'>;
 
-/** One direction between two machines: a proxy for each address that the receiver ever had. */
+/** One direction between two machines, with a proxy for each address that the receiver has ever had. */
 interface ProxiedLink {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -44,13 +44,17 @@ interface ProxiedLink {
   cuts: number;
   flaps: number;
   troubles: { readonly trouble: LinkTrouble }[];
-  /** Changes reach its proxies one after another. */
+  /**
+   * Resolves when all queued changes have been applied to the link's proxies. Changes are applied one at a
+   * time.
+   */
   settled: Promise<void>;
 }
 
 /**
- * Every directed link goes through a proxy of its own. A cut swallows what is sent, both ways on that connection, as a partition
- * does; a proxy that refused would tell the sender at once.
+ * Routes every directed link through its own Toxiproxy proxy. A partition silently discards traffic in both
+ * directions of the link's connections, as a real one does. Refusing the connection instead would alert the
+ * sender immediately.
  */
 export class ProxiedLinks implements Links {
   readonly #options: ProxiedLinksOptions;
@@ -58,17 +62,17 @@ export class ProxiedLinks implements Links {
   readonly #server: Toxiproxy;
   readonly #links = new Map<string, ProxiedLink>();
   readonly #addresses = new Map<NodeId, string[]>();
-  /** Machines whose connections end unheard. */
+  /** Machines whose peers must not see their connections close. */
   readonly #silent = new Set<NodeId>();
 
   constructor(options: ProxiedLinksOptions) {
     this.#options = options;
-    // Its client puts paths behind this: a slash at the end would lead elsewhere.
+    // The Toxiproxy client appends paths to this URL, so it must not end in a slash.
     this.#url = new URL(options.url).origin;
     this.#server = new Toxiproxy(this.#url);
   }
 
-  /** From now on this machine is reached there, too. */
+  /** Creates proxies through which the machines in `from` reach `machine` at this additional address. */
   async serve(machine: NodeId, address: string, from: readonly NodeId[]): Promise<void> {
     const addresses = this.#addresses.get(machine) ?? [];
     this.#addresses.set(machine, [...addresses, address]);
@@ -87,9 +91,9 @@ export class ProxiedLinks implements Links {
     await this.settled();
   }
 
-  /** How a machine reaches all others. */
+  /** Returns the proxy routes from one machine to all the others. */
   routesOf(machine: NodeId): Routes {
-    // Itself it reaches directly, also where it was before it moved.
+    // A machine reaches itself directly, including at its earlier addresses.
     const routes = Object.fromEntries(
       (this.#addresses.get(machine) ?? []).map((address) => [address, address]),
     );
@@ -99,24 +103,28 @@ export class ProxiedLinks implements Links {
     return routes;
   }
 
-  /** Every proxy does what was asked last. */
+  /** Resolves once all requested changes have been applied to the proxies. */
   async settled(): Promise<void> {
     await Promise.all([...this.#links.values()].map((link) => link.settled));
   }
 
-  /** Nobody else changed the proxies meanwhile, and the server still answers; or it fails. */
+  /**
+   * Verifies that the server still responds and that no other client has changed the proxies. Calls `failed`
+   * otherwise.
+   */
   async confirm(): Promise<void> {
     await this.settled();
     const asked = [...this.#links.values()].map((link) => ({ link, settled: link.settled }));
     try {
       const url = `${this.#url}/proxies`;
       const { data } = await this.#server.getApi().get<Record<string, ToldProxy>>(url);
-      // Faults may go on: a link that was changed in this very moment is told as it was before or after.
+      // Faults may still be running. Skip links that changed during the request, because the server may
+      // report either state.
       const proxies = asked.flatMap(({ link, settled }) => (link.settled === settled ? link.proxies : []));
       for (const { proxy, toxics } of proxies) {
         const told = data[proxy.name];
         if (told?.enabled !== true || told.toxics.length !== toxics.size)
-          throw new Error(`the proxy ${proxy.name} is not as it was left`);
+          throw new Error(`the proxy ${proxy.name} was changed unexpectedly`);
       }
     } catch (error) {
       this.#options.failed(this.#refused(error));
@@ -159,7 +167,7 @@ export class ProxiedLinks implements Links {
     };
   }
 
-  trouble(links: readonly Link[], trouble: LinkTrouble): () => void {
+  degrade(links: readonly Link[], trouble: LinkTrouble): () => void {
     const one = { trouble };
     return this.#change(links, (link, by) => {
       link.troubles = by > 0 ? [...link.troubles, one] : link.troubles.filter((other) => other !== one);
@@ -167,8 +175,9 @@ export class ProxiedLinks implements Links {
   }
 
   /**
-   * Whether the others are kept from hearing that connections of this machine end, as they are where it is gone before it could
-   * say so. Those of before stay open on their side for good, though a new process may stand there already. Resolves once it is so.
+   * Sets whether peers are prevented from seeing this machine's connections close, as happens after a power
+   * loss. Existing connections then stay open on the peer's side, even if a new process is already listening.
+   * Resolves once the change is in effect.
    */
   async silence(machine: NodeId, isSilent: boolean): Promise<void> {
     if (this.#silent.has(machine) === isSilent) return;
@@ -185,7 +194,10 @@ export class ProxiedLinks implements Links {
     return state.cuts === 0 && state.flaps === 0 && bytesPerSecond === null && latency.toMs <= latencyMaxMs;
   }
 
-  /** Until the returned function is called, once. */
+  /**
+   * Applies a change to the links, and returns a function that reverts it. Calling that function again has no
+   * effect.
+   */
   #change(links: readonly Link[], make: (link: ProxiedLink, by: 1 | -1) => void): () => void {
     const all = links.map((link) => this.#link(link));
     const by = (sign: 1 | -1): void => {
@@ -212,7 +224,7 @@ export class ProxiedLinks implements Links {
     return link;
   }
 
-  /** Of several troubles the latest counts, in each of what it says. */
+  /** Returns the link's effective latency and bandwidth. For each, the latest fault that sets it wins. */
   #qualityOf({ troubles }: ProxiedLink): { latency: DurationRange; bytesPerSecond: number | null } {
     const { network } = this.#options;
     const latency = troubles.findLast(({ trouble }) => trouble.latency !== null)?.trouble.latency;
@@ -262,8 +274,8 @@ export class ProxiedLinks implements Links {
   #refused(error: unknown): PlaceRefused {
     const why = error instanceof Error ? error.message : String(error);
     return new PlaceRefused(
-      `the Toxiproxy at ${this.#url} did not do what the run needs (${why}): look whether it still runs, and whether ` +
-        'somebody else resets it',
+      `the Toxiproxy at ${this.#url} did not work as the run requires (${why}): check that it is still running and that ` +
+        'no other client resets it',
       error,
     );
   }

@@ -4,7 +4,7 @@ import { watchLateness } from './lateness.ts';
 
 const STEPS = 2 ** 30;
 
-/** The proxies have a process of their own, or what keeps the runner busy would slow the links. */
+/** The proxies run in their own process, so that a busy runner does not slow down the links. */
 const random = SimulatedRandom.fromSeed(Number(process.argv[2])).stream('toxiproxy');
 const toxiproxy = await Toxiproxy.start({
   host: '127.0.0.1',

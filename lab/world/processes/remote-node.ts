@@ -4,7 +4,7 @@ import type { OperatedNode } from '../machine.ts';
 import type { Answers } from './replica-answers.ts';
 import type { ReplicaProcess } from './replica-process.ts';
 
-/** A node in another process, as far as the lab asks anything of it. */
+/** An IPC stub for a node in another process, with the methods that the lab calls. */
 export class RemoteNode
   implements ServingNode, Pick<OperatedNode, 'changeMembership' | 'transferLeadership'>
 {

@@ -8,7 +8,7 @@ import { sentError } from './sent-error.ts';
 
 type Node = RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
 
-/** All that can be asked of a replica from another process. Arguments and results are plain data. */
+/** The methods that the runner can call on a replica over IPC. Arguments and results are plain data. */
 export const answers = {
   propose: (node: Node, command: KvCommand, options: WriteOptions) => node.propose(command, options),
   read: (node: Node, query: KvQuery, options: Parameters<Node['read']>[1]) => node.read(query, options),
@@ -25,7 +25,10 @@ export const answers = {
 
 export type Answers = typeof answers;
 
-/** With what the replica says of itself by then: whoever hears the answer knows that too. */
+/**
+ * Runs one call and builds the response. The response includes the replica's status, so that the runner's
+ * copy of the status is as recent as the result.
+ */
 export async function answer(
   node: Node,
   { id, method, args }: Extract<Order, { kind: 'call' }>,

@@ -13,7 +13,10 @@ import { ActiveTroubles, Troubles } from './replica-troubles.ts';
 import { Routing } from './routed-transport.ts';
 import { UndoLog } from './undo-log.ts';
 
-/** Everything through which a replica's process can be troubled. */
+/**
+ * The platform interfaces and state machine of a replica process, wrapped so that faults can be injected into
+ * them.
+ */
 export class ReplicaDoors {
   readonly random: SimulatedRandom;
   readonly clock: MachineClock;
@@ -63,7 +66,10 @@ export class ReplicaDoors {
     return this.#routing.around(transport);
   }
 
-  /** Also while the replica opens, which may wait for it. @returns whether it was an order for these. */
+  /**
+   * Handles a message about faults, the clock or routes, and returns whether it was such a message. This also
+   * works while the replica is opening, which may be waiting for a fault to end.
+   */
   obey(order: Order): boolean {
     switch (order.kind) {
       case 'trouble':

@@ -12,17 +12,17 @@ export interface ReplicaProcessOptions {
   readonly setup: ReplicaSetup;
   readonly troubles: readonly TroubleOrder[];
   readonly guardian: Guardian;
-  /** Called with what it tells of its own accord. */
+  /** Called with each message from the process that is not the response to a call. */
   readonly onReport: (report: Exclude<Report, { readonly kind: 'answer' }>) => void;
-  /** Called once it has ended, however that came. */
+  /** Called when the process exits, unless it was stopped with `kill()`. */
   readonly onEnd: (how: string) => void;
 }
 
-/** One process of a replica, as whoever started it has it in hand. */
+/** The runner's handle on one replica process. */
 export class ReplicaProcess {
-  /** Its process is gone, and writes nothing any more. */
+  /** Resolves once the process has exited and can no longer write to disk. */
   readonly ended: Promise<void>;
-  /** What its node said of itself last; null: it is not open. */
+  /** The last status that the node reported. Null if the node is not open. */
   status: NodeStatus | null = null;
   readonly #process: ChildProcess;
   readonly #name: string;
@@ -39,7 +39,7 @@ export class ReplicaProcess {
     this.#process = fork(fileURLToPath(new URL('./replica-program.js', import.meta.url)), {
       serialization: 'advanced',
       execArgv: [],
-      // Ctrl-C at the terminal is for whoever started it, who then ends this process too.
+      // Ctrl-C at the terminal must reach only the runner, which then stops this process.
       detached: true,
       stdio: ['ignore', said, said, 'ipc'],
     });
@@ -54,14 +54,14 @@ export class ReplicaProcess {
       this.#process.once('exit', (code, signal) => {
         this.#breakCalls();
         resolve();
-        if (!this.#isKilled) onEnd(signal === null ? `with code ${code}` : `by ${signal}`);
+        if (!this.#isKilled) onEnd(signal === null ? `with code ${code}` : `on signal ${signal}`);
       });
     });
     this.tell({ kind: 'begin', setup, troubles });
   }
 
   tell(order: Order): void {
-    // One that has just died is told nothing any more.
+    // The process may have just died. The message is then dropped.
     if (this.#process.connected) this.#process.send(order, () => {});
   }
 
@@ -78,13 +78,18 @@ export class ReplicaProcess {
     return this.#stops.held;
   }
 
-  /** Until the returned function is called, unless something else holds it too. */
+  /** Pauses the process until the returned function is called and no other pause is active. */
   holdStill(): () => void {
     if (!this.#stops.held) this.#process.kill('SIGSTOP');
     return this.#stops.take();
   }
 
-  /** @param ready - until then it stands still, and its sockets are open. Default: it is gone at once. */
+  /**
+   * Kills the process with SIGKILL.
+   *
+   * @param ready - If given, the process is paused with its sockets open until this promise resolves, and
+   *   killed then.
+   */
   kill(ready?: Promise<void>): void {
     if (this.#isKilled) return;
     this.#isKilled = true;

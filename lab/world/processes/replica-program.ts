@@ -26,7 +26,10 @@ import { sentError } from './sent-error.ts';
 
 const STATUS_EVERY_MS = 50;
 const SAMPLE_EVERY_MS = 2_000;
-/** A scenario counts on seconds, where a cluster at work may take its time to found itself, and to miss a machine that is gone. */
+/**
+ * Short reconnect and keep-alive intervals. Scenarios last only seconds, whereas a production cluster can
+ * take longer to bootstrap and to notice a dead machine.
+ */
 const IN_SECONDS = { reconnect: { toMs: 500 }, keepAliveMs: 1_000 };
 
 type Node = kontiki.RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
@@ -36,7 +39,10 @@ interface Library {
   readonly transport: typeof transport;
 }
 
-/** The program of each replica: the library of any build, behind doors through which it can be troubled. */
+/**
+ * The program that each replica process runs: a node from the chosen build, on platform interfaces that
+ * inject faults.
+ */
 class ReplicaProgram {
   readonly #setup: ReplicaSetup;
   readonly #doors: ReplicaDoors;
@@ -72,7 +78,7 @@ class ReplicaProgram {
       tell({ kind: 'judged' });
     } else if (node !== null && order.kind === 'call') answer(node, order).then(tell);
     else if (node !== null && order.kind === 'close') {
-      // With nothing else to do its process has to end by itself.
+      // After the node has closed, the process must exit by itself, which shows that nothing keeps it alive.
       process.removeAllListeners('disconnect');
       node.close().then(() => process.disconnect());
     }
@@ -86,7 +92,7 @@ class ReplicaProgram {
       id,
       ...flags,
       ...nodeSettings(scenario.cluster),
-      // Not every build knows it.
+      // Pass this option only when it is needed, because older builds do not support it.
       ...(hasOutside(scenario.workload) ? { serveClients: true } : {}),
       doors: { clock, random: random.stream('node') },
       storage: storage.fileStorage({
@@ -117,7 +123,10 @@ class ReplicaProgram {
     setInterval(() => this.#sample(), SAMPLE_EVERY_MS).unref();
   }
 
-  /** Milliseconds of the run, by the clock that all processes of a machine share. */
+  /**
+   * Returns the milliseconds since the start of the run, on the monotonic clock that all processes on the
+   * host share.
+   */
   #now(): number {
     return Number((process.hrtime.bigint() - this.#setup.startedAtNs) / 1000n) / 1000;
   }
@@ -167,5 +176,5 @@ process.on('message', (order: Order) => {
   for (const trouble of order.troubles) program.obey({ kind: 'trouble', ...trouble });
   program.open().catch((error: unknown) => tell({ kind: 'refused', error: sentError(error) }));
 });
-// Whoever started it is gone.
+// The runner has exited.
 process.once('disconnect', () => process.exit(1));

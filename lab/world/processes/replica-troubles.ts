@@ -5,8 +5,8 @@ import type { TroubleOrder } from './control.ts';
 import type { DiskTroubles } from './disk-troubles.ts';
 
 /**
- * What can be done to a replica from within its process. Each lasts until the returned function is called; those that come to
- * an end by themselves call `struck` each time that they did something.
+ * The faults that are injected from inside a replica's process. Each lasts until the returned function is
+ * called. Disk faults call `onFailure` for each operation that they fail.
  */
 export class Troubles {
   readonly #disk: DiskTroubles;
@@ -29,7 +29,7 @@ export class Troubles {
     return this.#disk.slow(latency);
   }
 
-  /** @param bytes - what fits on it in all. */
+  /** @param bytes - The total capacity of the disk. */
   fillDisk(struck: () => void, bytes: number): () => void {
     return this.#disk.fill(bytes, struck);
   }
@@ -42,20 +42,22 @@ export class Troubles {
     return this.#stateMachine.slow(rangeUs(latency));
   }
 
-  /** Who throws is stopped, which the machine sees. */
+  /**
+   * Makes the next commands throw. No callback is needed: the replica stops, and the runner observes that.
+   */
   failStateMachine(_struck: () => void, times: number): () => void {
     this.#stateMachine.throwNext(times);
     return () => {};
   }
 }
 
-/** The troubles of one process, each by the number under which it is ended. */
+/** The faults that are active in one process, by the id with which the runner ends them. */
 export class ActiveTroubles {
   readonly #troubles: Troubles;
   readonly #struck: (id: number) => void;
   readonly #heals = new Map<number, () => void>();
 
-  /** @param struck - a trouble that ends by itself did its part once. */
+  /** @param onFailure - Called with a fault's id each time that fault makes an operation fail. */
   constructor(troubles: Troubles, struck: (id: number) => void) {
     this.#troubles = troubles;
     this.#struck = struck;

@@ -4,10 +4,13 @@ import type { ClusterSpec, RottenFiles } from '../../scenario/scenario.ts';
 import { rottenPath } from '../rotten-path.ts';
 import type { SimulatedRandom } from '../simulated/random.ts';
 
-/** What LevelDB keeps. */
+/** Matches LevelDB's data files. */
 const DATABASE = /\/(\d+\.(log|ldb)|MANIFEST-\d+)$/;
 
-/** Changes so many bytes of these files, whoever has them open. @returns how many: none where there is nothing. */
+/**
+ * Corrupts `places` random bytes of the selected files, even if a process has them open. Returns the number
+ * of bytes corrupted, which is 0 if the files are empty or missing.
+ */
 export function rot(
   { directory, backend }: { readonly directory: string; readonly backend: ClusterSpec['backend'] },
   what: RottenFiles,

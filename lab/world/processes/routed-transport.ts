@@ -2,8 +2,8 @@ import type { Peer, Transport } from '../../../src/transport/contract.ts';
 import type { Routes } from './control.ts';
 
 /**
- * Everybody dials the addresses of the configuration; from here they lead through proxies. An address without one is not
- * dialled, and told of: replicas try every address that they know, and would find a way around a partition.
+ * Redirects the addresses in the cluster configuration to this machine's proxies. An address without a proxy
+ * is reported and not dialled: replicas try every address they know, and would otherwise bypass a partition.
  */
 export class Routing {
   #routes: Routes;
@@ -20,7 +20,7 @@ export class Routing {
     this.#again();
   }
 
-  /** The same transport, whose peers are behind proxies. */
+  /** Patches the transport so that it reaches its peers through the proxies, and returns it. */
   around(transport: Transport): Transport {
     const setPeers = transport.setPeers.bind(transport);
     const foundBy = transport.foundBy?.bind(transport);

@@ -12,24 +12,27 @@ import { observationOf } from './observation-record.ts';
 import type { Logged, RunLog } from './run-log.ts';
 
 const TRACE_LINES = 60;
-/** Where the machine withheld a larger part of it, a bound of time says nothing. */
+/**
+ * A missed deadline is inconclusive if the host delayed a process for more than this fraction of the time
+ * limit.
+ */
 const WITHHELD_MAX = 0.2;
 
 export interface RunJudgeOptions {
   readonly log: RunLog;
   readonly scenario: Scenario;
   readonly history: History;
-  /** Beside those that judge every run. */
+  /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
-  /** Those that judge each replica in its own process, for their names. */
+  /** The checkers that run inside each replica's process. They are used here only to list their results. */
   readonly ofReplicas: readonly Checker[];
-  /** Whether it was by a fault that a machine's process did not run then. */
+  /** Whether a fault had paused the machine's process at any time during this interval. */
   readonly stoodStill: (machine: NodeId, then: Withheld) => boolean;
 }
 
-/** Goes through all that the processes of a run wrote down, once they have ended. */
+/** Replays the records of a run's processes through the checkers, after the processes have exited. */
 export class RunJudge {
-  /** What each process took of the machine, now and then. */
+  /** Periodic samples of each process's resource use. */
   readonly resources: ResourceSample[] = [];
   readonly #log: RunLog;
   readonly #stoodStill: RunJudgeOptions['stoodStill'];
@@ -38,7 +41,7 @@ export class RunJudge {
   readonly #digests = new Map<NodeId, StateDigest>();
   readonly #withheld = new Map<string, Withheld[]>();
   readonly #ofReplicas: readonly Checker[];
-  /** What a replica found out about itself. */
+  /** The first violation that a replica's own checkers found. */
   #foundByReplica: Violation | null = null;
   #events = 0;
   #isRead = false;
@@ -61,12 +64,12 @@ export class RunJudge {
     return [...this.#checkers.results(), ...ofReplicas];
   }
 
-  /** The last ones before what was found. */
+  /** The last trace lines before the violation. */
   get steps(): readonly string[] {
     return this.#trace.lines();
   }
 
-  /** How much was written down. */
+  /** The number of log records read so far. */
   get events(): number {
     return this.#events;
   }
@@ -75,13 +78,15 @@ export class RunJudge {
     this.#trace.note(atMs, line);
   }
 
-  /** The machine let this process wait. */
+  /** Records that the host did not schedule this process during the given interval. */
   withhold(process: string, withheld: Withheld): void {
     const all = this.#withheld.get(process) ?? [];
     this.#withheld.set(process, [...all, withheld]);
   }
 
-  /** @returns the first thing found; null also when it was asked before. */
+  /**
+   * Checks the entire log and returns the first violation, or null if there is none. Later calls return null.
+   */
   read(): Violation | null {
     if (this.#isRead) return null;
     this.#isRead = true;
@@ -97,14 +102,17 @@ export class RunJudge {
     return this.#checkers.finish(atMs);
   }
 
-  /** What was late is undecided where the machine was busy with something else. */
+  /**
+   * Marks a missed deadline as undecided if the host was too busy to run one of the processes during the time
+   * limit.
+   */
   excuse(violation: Violation): Violation {
     const { withinMs, atMs, sentence } = violation;
     if (withinMs === undefined) return violation;
     for (const [process, all] of this.#withheld) {
       const ms = withheldWithin(all, { fromMs: atMs - withinMs, toMs: atMs });
       if (ms <= WITHHELD_MAX * withinMs) continue;
-      const why = `this machine let the process of ${process} wait for ${Math.round(ms)} ms of that`;
+      const why = `the host did not schedule the process of ${process} for ${Math.round(ms)} ms of that time`;
       return { ...violation, sentence: `${sentence}; ${why}`, undecided: true, withheld: true };
     }
     return violation;

@@ -3,24 +3,24 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import { endsProcess, type WorldObservation } from '../../checkers/checker.ts';
 import { type RunRecord, readRunRecord } from './run-record.ts';
 
-/** Something of a run in the order in which it happened. */
+/** One timestamped entry in the merged log of a run. */
 export type Logged =
   | { readonly atMs: number; readonly by: 'process'; readonly machine: NodeId; readonly record: RunRecord }
   | { readonly atMs: number; readonly by: 'world'; readonly observation: WorldObservation }
   | { readonly atMs: number; readonly by: 'runner'; readonly tell: () => void };
 
-/** Of one machine, in order: the records of a process, or what ended it. */
+/** One part of a machine's history: the record file of a process, or the event that ended a process. */
 type Chapter = { readonly file: string } | { readonly observation: WorldObservation };
 
-/** Where all that happened in a run is written down, by many processes, to be read as one. */
+/** Merges the record files of all processes and the runner's own events into one log, ordered by time. */
 export class RunLog {
   readonly #chapters = new Map<NodeId, Chapter[]>();
-  /** What had no process end, in order. */
+  /** The runner's events that did not end a process, in order. */
   readonly #meanwhile: Logged[] = [];
 
-  /** From now on the process of this machine writes there. */
+  /** Registers the file to which this machine's next process writes its records. */
   begins(machine: NodeId, file: string): void {
-    // One that is killed at once has nothing to tell.
+    // Create the file now, because a process that is killed immediately never creates it.
     closeSync(openSync(file, 'a'));
     this.#chaptersOf(machine).push({ file });
   }
@@ -30,12 +30,12 @@ export class RunLog {
     else this.#meanwhile.push({ atMs: observation.atMs, by: 'world', observation });
   }
 
-  /** `tell` is called where the reader comes by this moment. */
+  /** Adds an entry whose callback the checker runs when its replay reaches `atMs`. */
   tell(atMs: number, tell: () => void): void {
     this.#meanwhile.push({ atMs, by: 'runner', tell });
   }
 
-  /** All of it, by the clock that the processes share. */
+  /** Yields all entries, ordered by the clock that the processes share. */
   *read(): Generator<Logged> {
     const sources = [...this.#chapters].map(([machine, chapters]) => inOrder(machine, chapters));
     const heads = [this.#meanwhile.values(), ...sources].flatMap((source) => {
@@ -60,8 +60,8 @@ export class RunLog {
 }
 
 /**
- * A process that is killed goes on for a moment. What it did in that moment came before its death, whatever the clock of
- * whoever killed it said.
+ * Yields one machine's entries with non-decreasing times. A killed process can run a moment longer, so its
+ * last records are ordered before its death even if the runner's timestamp for the kill is earlier.
  */
 function* inOrder(machine: NodeId, chapters: readonly Chapter[]): Generator<Logged> {
   let atMs = 0;

@@ -7,28 +7,31 @@ import type { ResourceSample } from '../../report/run-result.ts';
 import { appendFrame, readFrames } from './frames.ts';
 import { type RecordedObservation, recorded } from './observation-record.ts';
 
-/** One line of what a process writes down. Times are those of the run, by the clock that all processes of a machine share. */
+/**
+ * One record that a process writes. Times are milliseconds since the start of the run, on the clock that all
+ * processes on the host share.
+ */
 export type RunRecord =
   | {
       readonly kind: 'seen';
       readonly atMs: number;
       readonly observation: RecordedObservation;
-      /** Of the state machine, where this changed it. */
+      /** The state machine's digest, present if this observation changed the state machine. */
       readonly digest?: StateDigest;
     }
-  /** What the process found wrong with itself. */
+  /** A violation that the process's own checkers found. */
   | { readonly kind: 'found'; readonly atMs: number; readonly violation: Violation }
-  /** What the process takes of the machine. */
+  /** A sample of the process's resource use. */
   | ({ readonly kind: 'resources' } & Omit<ResourceSample, 'replica'>)
-  /** The machine let the process wait, from then until `atMs`. */
+  /** The host did not schedule the process from `fromMs` until `atMs`. */
   | { readonly kind: 'late'; readonly atMs: number; readonly fromMs: number };
 
-/** Between two steps that say the same of a leader. */
+/** The minimum interval between recorded steps of a leader whose state has not changed. */
 const SAME_STEP_MS = 50;
 
 /**
- * What one process did, in a file. Each record is handed to the system before the process goes on, so what others may
- * have seen of it is written down, however it dies.
+ * Records one process's observations in a file. Each record is written synchronously, so anything that other
+ * processes may have seen is in the file, however the process dies.
  */
 export class RunRecorder {
   readonly #file: number;
@@ -54,7 +57,7 @@ export class RunRecorder {
     appendFrame(this.#file, record);
   }
 
-  /** Most steps change nothing that a checker looks at. */
+  /** Whether to record this step. Most steps change nothing that a checker reads, and are skipped. */
   #isNews(state: RaftState): boolean {
     const { role, hardState, commitIndex, appliedIndex, configurations, clockAnomalies, stall } = state;
     const says = [

@@ -11,17 +11,20 @@ import { Place } from './place.ts';
 import { ProcessStage } from './process-stage.ts';
 
 export interface ProcessRunOptions extends PlayOptions {
-  /** Of what is left to chance. Two runs of one seed are alike, and never the same. */
+  /** The seed for random choices. Two runs with the same seed are similar but never identical. */
   readonly seed: number;
-  /** Whether the folder of a run that broke something stays there. Default: true. */
+  /** Whether to keep the run's directory if the run finds a violation. Default: true. */
   readonly keeps?: boolean | undefined;
-  /** The API of a Toxiproxy that runs already. Default: one of our own. */
+  /** The API URL of a running Toxiproxy server. Default: the run starts its own. */
   readonly toxiproxy?: string | undefined;
-  /** Folders of the builds that a replica runs, one after the other: the next each time that it was closed. Default: this one. */
+  /**
+   * The directories of the builds that each replica runs. A replica moves on to the next build each time it
+   * is closed. Default: the current build.
+   */
   readonly builds?: ReadonlyMap<NodeId, readonly string[]> | undefined;
 }
 
-/** Runs one scenario against processes, disks and sockets of this machine, and judges it. */
+/** Runs one scenario on real processes, disks and sockets on this host, and checks the result. */
 export async function runOnProcesses(scenario: Scenario, options: ProcessRunOptions): Promise<RunResult> {
   const { seed, toxiproxy, builds, keeps = true } = options;
   const place = await Place.open({ scenario, seed, toxiproxy });
@@ -71,7 +74,10 @@ export async function runOnProcesses(scenario: Scenario, options: ProcessRunOpti
   }
 }
 
-/** Operation by operation: those of a night are longer than any text may be. */
+/**
+ * Writes the history as JSON, one operation at a time: the history of an overnight run exceeds the maximum
+ * string length.
+ */
 function keepHistory(path: string, operations: readonly Operation[]): void {
   try {
     const file = openSync(path, 'w');
@@ -80,16 +86,16 @@ function keepHistory(path: string, operations: readonly Operation[]): void {
     writeSync(file, operations.length === 0 ? '[]\n' : '\n]\n');
     closeSync(file);
   } catch {
-    // A disk that is full takes no history, and must not take the verdict.
+    // If the disk is full, lose the history but still return the verdict.
   }
 }
 
-/** See `replicaCheckers`. */
+/** Describes the checks that are skipped for replicas that run another build (see `replicaCheckers`). */
 function othersAccounts(builds: ProcessRunOptions['builds'] = new Map()): string[] {
   const others = [...builds].filter(([, own]) => own.some((build) => build !== ownBuild)).map(([id]) => id);
   return others.length === 0
     ? []
     : [
-        `whether the state of ${others.join(', ')} is consistent in itself, and bounded in memory: another build keeps another account of it`,
+        `the internal invariants and memory bounds of ${others.join(', ')}: another build represents its state differently`,
       ];
 }

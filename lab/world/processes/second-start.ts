@@ -4,12 +4,13 @@ import { fileURLToPath } from 'node:url';
 
 export const oneProcess = {
   name: 'one-process',
-  property: 'Who starts a replica twice is refused: its storage is open in one process only.',
+  property: 'Starting a replica twice is refused: only one process at a time has its storage open.',
 };
 
 /**
- * Asks for the right to a storage from another process, as one does that a confused supervisor starts beside the first. Nothing but
- * the lock is touched: the first may die in this very moment. @returns whether it was refused.
+ * Tries to lock a storage from a second process, as would happen if a supervisor started a replica twice.
+ * Only the lock is touched, because the first process may die at any moment. Returns whether the lock was
+ * refused.
  */
 export async function isLocked(storage: string): Promise<boolean> {
   const program = fileURLToPath(new URL('./lock-program.js', import.meta.url));

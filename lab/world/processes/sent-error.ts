@@ -1,11 +1,11 @@
 import * as errors from '../../../src/node/errors.ts';
 
-/** An error on its way to another process. */
+/** An error as plain data, for sending to another process. */
 export interface SentError {
   readonly name: string;
   readonly message: string;
   readonly stack: string | undefined;
-  /** Whatever else it says: its code, its reason, who leads. */
+  /** The error's other properties, such as `code`, `reason` and `leader`. */
   readonly told: Readonly<Record<string, unknown>>;
 }
 
@@ -26,7 +26,7 @@ export function sentError(error: unknown): SentError {
   };
 }
 
-/** It is of the class that it was of, as far as that is one of ours. */
+/** Rebuilds an error. If it is one of Kontiki's error classes, the result is an instance of that class. */
 export function arrivedError({ name, message, stack, told }: SentError): Error {
   const arrived = Object.assign(new Error(message), { name, stack, ...told });
   const kind: unknown = Reflect.get(errors, name);

@@ -1,11 +1,14 @@
 import type { TroubleName, TroubleOrder } from './control.ts';
 
 interface Trouble extends TroubleOrder {
-  /** Of one that ends by itself: how often it still does its part. */
+  /** How many more times the fault fires before it expires. Null if it lasts until it is ended. */
   times: number | null;
 }
 
-/** What is at work on a machine. Its processes come and go, and each has to be told of it. */
+/**
+ * The faults that are active on one machine. They outlive its processes, so each new process is sent the
+ * list.
+ */
 export class TroubleBook {
   readonly #troubles = new Map<number, Trouble>();
   #last = 0;
@@ -15,26 +18,31 @@ export class TroubleBook {
     return this.#troubles.size === 0;
   }
 
-  /** How often a fault got in the way of a program here. */
+  /** How many times a fault has made an operation fail on this machine. */
   get struck(): number {
     return this.#struck;
   }
 
-  /** Whether commands take longer than they need. */
+  /** Whether a fault is hanging or slowing the state machine. */
   get isAtStateMachine(): boolean {
     return [...this.#troubles.values()].some(
       ({ trouble }) => trouble === 'hangStateMachine' || trouble === 'slowStateMachine',
     );
   }
 
-  /** For a process that begins now, in order. */
+  /** The active faults with their remaining counts, in order, to send to a new process. */
   get orders(): TroubleOrder[] {
     return [...this.#troubles.values()].map(({ times, ...order }) =>
       times === null ? order : { ...order, args: [...order.args.slice(0, -1), times] },
     );
   }
 
-  /** @param times - the last argument of one that ends by itself. */
+  /**
+   * Registers a fault.
+   *
+   * @param times - For a fault that expires after a number of failures, that number, which must also be the
+   *   last of `args`.
+   */
   add(trouble: TroubleName, args: readonly unknown[], times: number | null): TroubleOrder {
     this.#last += 1;
     const order = { id: this.#last, trouble, args };
@@ -46,7 +54,7 @@ export class TroubleBook {
     this.#troubles.delete(id);
   }
 
-  /** It did its part once. */
+  /** Records that the fault made one operation fail, and removes the fault when its count reaches zero. */
   countDown(id: number): void {
     this.#struck += 1;
     const trouble = this.#troubles.get(id);
@@ -55,7 +63,7 @@ export class TroubleBook {
     if (trouble.times === 0) this.end(id);
   }
 
-  /** A state machine threw. @returns whether that was one of these. */
+  /** Records that the state machine threw, and returns whether an active fault caused that. */
   hasThrown(): boolean {
     const thrown = [...this.#troubles.values()].find(({ trouble }) => trouble === 'failStateMachine');
     if (thrown !== undefined) this.countDown(thrown.id);

@@ -17,7 +17,7 @@ import { dirname, join, resolve } from 'node:path';
 import type { Disk, DiskFile } from '../../../src/doors/disk.ts';
 import { appendFrame, readFrames } from './frames.ts';
 
-/** How to undo one change. Files go by their number, since names change. */
+/** An undo record for one change. Files are identified by inode number, because their names can change. */
 type Change =
   | {
       readonly kind: 'bytes';
@@ -26,17 +26,25 @@ type Change =
       readonly before: Uint8Array;
       readonly size: number;
     }
-  /** `kept`: a link to what the name stood for; null: for nothing. */
+  /**
+   * `kept` is a hard link to the file that `path` named before the change, or null if the path did not exist.
+   */
   | { readonly kind: 'name'; readonly path: string; readonly kept: string | null };
-/** What was changed of this file, or of the names in this folder, lasts as far as it stands before the given line. */
+/**
+ * Records a sync: changes to this file (by inode) or directory (by path) before record number `upTo` are
+ * durable.
+ */
 type Sync = { readonly kind: 'sync'; readonly of: number | string; readonly upTo: number };
 
 const lines = (folder: string): string => join(folder, 'lines');
 
 /**
- * Killing a process takes nothing from the page cache, so a power cut is done in two steps: before each change of the disk it is
- * written down how to undo it, and once the process is dead all is undone that no sync made last. What LevelDB does is not
- * seen here. Folders, and files that are moved with them, last at once.
+ * Simulates power loss on a real disk, where killing a process leaves the page cache intact. An undo record
+ * is written before each change to the disk. After the process is killed, `loseUnsynced` undoes every change
+ * that was not synced.
+ *
+ * LevelDB's writes bypass this log. Changes to directories, including the files that move with a renamed
+ * directory, are treated as durable immediately.
  */
 export class UndoLog {
   readonly #folder: string;
@@ -46,7 +54,7 @@ export class UndoLog {
   constructor(folder: string) {
     mkdirSync(folder, { recursive: true });
     this.#folder = folder;
-    // An earlier process may have left changes that still do not last.
+    // Continue the existing log, because an earlier process may have left unsynced changes.
     this.#file = openSync(lines(folder), 'a');
     for (const _ of readFrames(lines(folder))) this.#lines += 1;
   }
@@ -124,14 +132,17 @@ export class UndoLog {
   }
 }
 
-/** The power was cut: the directory holds what was synced, and nothing else. The process that wrote there is dead. */
+/**
+ * Simulates a power loss by undoing every unsynced change in `directory`. The process that wrote there must
+ * have exited.
+ */
 export function loseUnsynced(directory: string, folder: string): void {
-  // Nobody wrote anything since the last cut.
+  // Nothing has been written since the last power loss.
   if (!existsSync(lines(folder))) return;
   const written = [...readFrames(lines(folder))] as (Change | Sync)[];
   const lasts = new Map<number | string, number>();
   for (const line of written) {
-    // Two of one file may end in any order.
+    // Two syncs of the same file can complete in either order.
     if (line.kind === 'sync') lasts.set(line.of, Math.max(line.upTo, lasts.get(line.of) ?? 0));
   }
   for (const [at, line] of [...written.entries()].reverse()) {
@@ -156,7 +167,7 @@ function undo(change: Change, directory: string): void {
   closeSync(file);
 }
 
-/** null: no name is left of it. */
+/** Returns the path of the file with this inode number, or null if it has been unlinked. */
 function pathOf(number: number, directory: string): string | null {
   const paths = readdirSync(directory, { recursive: true, withFileTypes: true }).map((entry) =>
     join(entry.parentPath, entry.name),

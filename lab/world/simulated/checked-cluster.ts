@@ -18,14 +18,14 @@ import { firstGroup } from './program.ts';
 import { Simulation, SimulationFailed } from './simulation.ts';
 
 export interface CheckedClusterOptions {
-  /** Its timeline is not played here. */
+  /** The scenario to set up. This class does not run its timeline. */
   readonly scenario: Scenario;
   readonly seed: number;
-  /** Beside the standard ones. */
+  /** Checkers to run in addition to the standard ones. */
   readonly checkers?: readonly Checker[];
-  /** The run is broken off there. Default: not at all. */
+  /** The virtual time at which the run is cut short. Default: never. */
   readonly endsAtMs?: number;
-  /** Sees everything, before the checkers do. */
+  /** Called with every observation, before the checkers see it. */
   readonly observe?: (observation: WorldObservation) => void;
 }
 
@@ -33,7 +33,7 @@ type FurtherGroup = CheckedGroup<HostedGroup<KvCommand, KvResult, KvQuery, KvRes
 
 const SLICE_US = 50_000;
 
-/** A stage in virtual time. */
+/** A simulated cluster with its clients and checkers, running in virtual time. */
 export class CheckedCluster implements Stage {
   readonly simulation: Simulation;
   readonly cluster: KvCluster;
@@ -92,22 +92,26 @@ export class CheckedCluster implements Stage {
     return this.simulation.nowUs / 1000;
   }
 
-  /** The first thing found; nothing is judged after it. */
+  /** The first violation found. Checking stops after it. */
   get violation(): Violation | null {
     return this.#violation;
   }
 
-  /** When it was found, which may be later than the moment that it tells of; null: nothing was. */
+  /**
+   * When the violation was detected, which can be later than when it occurred. Null if there is no violation.
+   */
   get foundAtMs(): number | null {
     return this.#foundAtMs;
   }
 
-  /** In which group; the first, where nothing was. */
+  /** The group in which the violation was found, or the first group if there is no violation. */
   get foundIn(): GroupId {
     return this.#foundIn;
   }
 
-  /** Of one group, before something was found, or before this moment. */
+  /**
+   * Returns the trace lines that led up to the violation or, if there is none, the group's most recent lines.
+   */
   lastSteps(group = firstGroup): readonly string[] {
     return this.#violation === null ? this.#group(group).trace.lines() : this.#traceAtViolation;
   }
@@ -136,11 +140,11 @@ export class CheckedCluster implements Stage {
   }
 
   /**
-   * Runs to a moment, or to the end of the slice in which a condition came true, or to a violation. What
-   * fails inside the simulation is one.
+   * Runs until `atMs`, until a violation is found, or until the end of the time slice in which `when` becomes
+   * true. A failure inside the simulation counts as a violation.
    */
   async runUntil(atMs: number, when: () => boolean, onSlice: () => void = () => {}): Promise<void> {
-    // Up: time that stops right before a moment would never come to it.
+    // Round up, or virtual time could stop just short of `atMs` and never reach it.
     const atUs = Math.ceil(atMs * 1000);
     const isOver = (): boolean => this.#violation !== null || this.nowMs >= this.#endsAtMs;
     while (!isOver() && this.simulation.nowUs < atUs && !when()) {
@@ -155,7 +159,7 @@ export class CheckedCluster implements Stage {
     }
   }
 
-  /** What the checkers can say only when all is over. */
+  /** Runs the checks that need the complete run, and returns the first group's violation, if any. */
   finish(): Violation | null {
     for (const group of this.furtherGroups) {
       const violation = group.checkers.finish(this.nowMs);
@@ -190,7 +194,10 @@ export class CheckedCluster implements Stage {
     else this.#tellFurther(observation);
   }
 
-  /** What befalls a machine befalls the replicas of all groups there. */
+  /**
+   * Passes a machine event, such as a crash, to the other groups, because it affects every replica on that
+   * machine.
+   */
   #tellFurther(befallen: WorldObservation): void {
     for (const group of this.furtherGroups) {
       group.trace.observe(befallen);
@@ -202,7 +209,7 @@ export class CheckedCluster implements Stage {
 
   #further(at: number): FurtherGroup {
     const group = this.furtherGroups[at];
-    if (group === undefined) throw new RangeError(`there is no further group ${at}`);
+    if (group === undefined) throw new RangeError(`there is no additional group ${at}`);
     return group;
   }
 

@@ -23,19 +23,22 @@ export type KvCluster = SimulatedCluster<KvCommand, KvResult, KvQuery, KvResult>
 export interface CheckedGroupOptions<Replicas> {
   readonly simulation: Simulation;
   readonly name: GroupId;
-  /** What it is to this group. */
+  /** The scenario, adjusted for this group. */
   readonly scenario: Scenario;
   readonly cluster: KvCluster;
-  /** Those of this group on the machines of the cluster. */
+  /** This group's replicas on the machines of the cluster. */
   readonly replicas: Replicas;
-  /** Beside the standard ones. */
+  /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
   readonly found: (violation: Violation, group: GroupId) => void;
 }
 
 const TRACE_LINES = 60;
 
-/** A replicated map with its clients, and whoever checks each step of its replicas. */
+/**
+ * A replicated key-value map (one Raft group) with its clients and the checkers that verify each step of its
+ * replicas.
+ */
 export class CheckedGroup<Replicas extends JudgedReplicas & ServingCluster> implements JudgedGroup {
   readonly name: GroupId;
   readonly scenario: Scenario;
@@ -44,7 +47,7 @@ export class CheckedGroup<Replicas extends JudgedReplicas & ServingCluster> impl
   readonly checkers: CheckerSet;
   readonly trace = new StepTrace(TRACE_LINES);
   readonly #options: CheckedGroupOptions<Replicas>;
-  /** The latest on each machine. */
+  /** The most recently created state machine on each machine. */
   readonly #stateMachines = new Map<NodeId, KvStateMachine>();
 
   constructor(options: CheckedGroupOptions<Replicas>) {
@@ -56,7 +59,8 @@ export class CheckedGroup<Replicas extends JudgedReplicas & ServingCluster> impl
     const clients = this.#named('clients');
     const process = new SimulatedProcess(simulation, clients);
     this.clients = new KvClients({
-      // From zero, as the world counts: what clients saw is held against when faults struck and healed.
+      // Start the clients' clock at zero, like the world's, because operation times are compared with fault
+      // times.
       clock: new SimulatedClock({ simulation, name: clients, originUs: 0 }).door(process),
       random: simulation.random.stream(clients),
       spec: scenario.workload,
@@ -78,7 +82,7 @@ export class CheckedGroup<Replicas extends JudgedReplicas & ServingCluster> impl
     ]);
   }
 
-  /** For a replica that begins on this machine. */
+  /** Creates the state machine for a replica that is starting on this machine. */
   newStateMachine(machine: NodeId): KvStateMachine {
     const stateMachine = new KvStateMachine();
     this.#stateMachines.set(machine, stateMachine);
@@ -90,12 +94,15 @@ export class CheckedGroup<Replicas extends JudgedReplicas & ServingCluster> impl
     this.#options.found({ ...violation, sentence }, this.name);
   }
 
-  /** The first group is what most scenarios have alone. */
+  /**
+   * Prefixes the text with the group's name, except for the first group, which is the only one in most
+   * scenarios.
+   */
   #named(what: string): string {
     return this.name === firstGroup ? what : `${this.name}: ${what}`;
   }
 
-  /** In a process, on a machine and with chances of its own. */
+  /** Creates an external client with its own simulated process, clock and random stream. */
   #connect(client: number): OutsideClient {
     const { simulation, scenario, cluster } = this.#options;
     const { network, machineIds } = cluster;

@@ -6,19 +6,20 @@ import type { Simulation } from './simulation.ts';
 
 export interface SimulatedClockOptions {
   readonly simulation: Simulation;
-  /** For labels. */
+  /** The name used in error messages. */
   readonly name: string;
-  /** What the monotonic clock shows at the beginning; microseconds, one hour by default. */
+  /** The initial value of the monotonic clock, in microseconds. Default: one hour. */
   readonly originUs?: number;
-  /** What the wall clock shows at the beginning; milliseconds since the Unix epoch, 2026 by default. */
+  /**
+   * The initial value of the wall clock, in milliseconds since the Unix epoch. Default: the start of 2026.
+   */
   readonly epochMs?: number;
 }
 
 /**
- * The clock of one machine; it outlives the processes there. It may be set forwards and backwards and
- * run fast or slow while timers wait. A timer is due at a moment of *this* clock, so a jump forwards
- * fires overdue timers late and a jump backwards holds them up, which is what a broken monotonic clock
- * does to a program.
+ * The clock of one simulated machine, which outlives the machine's processes. It can jump in either direction
+ * or change its rate while timers are pending. Timers are due by this clock, so a forward jump fires overdue
+ * timers and a backward jump delays them, as a broken monotonic clock would.
  */
 export class SimulatedClock {
   readonly #simulation: Simulation;
@@ -48,7 +49,7 @@ export class SimulatedClock {
     this.#anchorLocalUs = this.#originUs;
   }
 
-  /** What the monotonic clock shows, in whole microseconds. */
+  /** The current value of the monotonic clock, as an integer number of microseconds. */
   get localUs(): number {
     if (this.#suspensions.held) return this.#anchorLocalUs;
     const passed = (this.#simulation.nowUs - this.#anchorTrueUs) * this.#ratePerMille;
@@ -59,22 +60,27 @@ export class SimulatedClock {
     return this.#ratePerMille;
   }
 
-  /** Whether it runs at the true rate. */
+  /** Whether the clock runs at the true rate and is not suspended. */
   get isTrue(): boolean {
     return this.#ratePerMille === 1000 && !this.#suspensions.held;
   }
 
-  /** Sets both `now` and `wall` forwards, or backwards when negative. @throws RangeError unless an integer. */
+  /**
+   * Moves both `now` and `wall` by `byUs`, which may be negative.
+   *
+   * @throws RangeError if `byUs` is not an integer.
+   */
   jump(byUs: number): void {
-    if (!Number.isSafeInteger(byUs)) throw new RangeError(`a jump must be whole microseconds, got ${byUs}`);
+    if (!Number.isSafeInteger(byUs))
+      throw new RangeError(`a clock jump must be an integer number of microseconds, got ${byUs}`);
     this.#anchor();
     this.#anchorLocalUs += byUs;
     this.#rearm();
   }
 
   /**
-   * The monotonic clock stands still until the returned function is called, while `wall` goes on unseen: as Linux counts
-   * while a machine is suspended.
+   * Stops the monotonic clock until the returned function is called. `wall` then jumps ahead by the time
+   * spent suspended, as it does on Linux after a suspend.
    */
   suspend(): () => void {
     if (!this.#suspensions.held) {
@@ -87,23 +93,34 @@ export class SimulatedClock {
     return this.#suspensions.take();
   }
 
-  /** Sets only `wall`, as an operator or NTP does. @throws RangeError unless an integer. */
+  /**
+   * Moves only `wall`, as an operator or NTP does.
+   *
+   * @throws RangeError if `byUs` is not an integer.
+   */
   jumpWall(byUs: number): void {
-    if (!Number.isSafeInteger(byUs)) throw new RangeError(`a jump must be whole microseconds, got ${byUs}`);
+    if (!Number.isSafeInteger(byUs))
+      throw new RangeError(`a clock jump must be an integer number of microseconds, got ${byUs}`);
     this.#wallOffsetUs += byUs;
   }
 
-  /** Local time per thousand of true time from now on. @throws RangeError unless an integer from 1 on. */
+  /**
+   * Sets the clock's rate, in thousandths of the true rate.
+   *
+   * @throws RangeError if `perMille` is not a positive integer.
+   */
   setRate(perMille: number): void {
     if (!Number.isSafeInteger(perMille) || perMille < 1) {
-      throw new RangeError(`a clock's rate must be a whole per mille, 1 or more, got ${perMille}`);
+      throw new RangeError(`a clock's rate must be a positive integer (per mille), got ${perMille}`);
     }
     this.#anchor();
     this.#ratePerMille = perMille;
     this.#rearm();
   }
 
-  /** Runs at this rate until the returned function is called. Of several the latest counts. */
+  /**
+   * Runs the clock at this rate until the returned function is called. If overrides overlap, the latest wins.
+   */
   bend(perMille: number): () => void {
     const bent = { perMille };
     this.#bent.push(bent);
@@ -115,12 +132,12 @@ export class SimulatedClock {
     };
   }
 
-  /** How many timers of this process are set. */
+  /** Returns the number of pending timers that belong to this process. */
   timersOf(process: SimulatedProcess): number {
     return [...this.#timers.values()].filter((timer) => timer.process === process).length;
   }
 
-  /** The clock as one process sees it. Its timers die with it. */
+  /** Returns the `Clock` interface for one process. The process's timers are cancelled when it dies. */
   door(process: SimulatedProcess): Clock {
     const timerLabel = `${process.name} timer`;
     const endOfTurnLabel = `${process.name} end of turn`;
@@ -138,7 +155,7 @@ export class SimulatedClock {
 
   #setTimer(process: SimulatedProcess, label: string, delayMs: number, callback: () => void): TimerHandle {
     if (!Number.isFinite(delayMs))
-      throw new RangeError(`${this.#name}: a timer needs a delay, got ${delayMs}`);
+      throw new RangeError(`${this.#name}: a timer needs a finite delay, got ${delayMs}`);
     this.#lastTimer += 1;
     const id = this.#lastTimer;
     if (process.alive) {
@@ -157,7 +174,7 @@ export class SimulatedClock {
     if (timer.event !== null) this.#simulation.cancel(timer.event);
   }
 
-  /** To the true moment at which this clock will show what the timer waits for, rounded up. */
+  /** Schedules the timer for the true time, rounded up, at which this clock reaches the timer's due time. */
   #arm(timer: Timer): void {
     if (this.#suspensions.held) return;
     const waitLocalUs = timer.dueLocalUs - this.localUs;
@@ -166,7 +183,7 @@ export class SimulatedClock {
       timer.event = null;
       timer.isFired = true;
       timer.process.deliver(timer.label, 'timer', () => {
-        // It may have been cleared between the end of a pause and now.
+        // The timer may have been cleared between the end of a pause and this delivery.
         if (this.#timers.delete(timer.id)) timer.callback();
       });
     });
@@ -177,7 +194,7 @@ export class SimulatedClock {
     this.#anchorTrueUs = this.#simulation.nowUs;
   }
 
-  /** After the clock was set: each timer not yet fired moves to its new true moment, earliest due first. */
+  /** Reschedules every unfired timer after a clock change, earliest due time first. */
   #rearm(): void {
     const waiting = [...this.#timers.values()].filter((timer) => !timer.isFired);
     waiting.sort((a, b) => a.dueLocalUs - b.dueLocalUs || a.id - b.id);
@@ -200,8 +217,8 @@ interface Timer {
   readonly label: string;
   readonly dueLocalUs: number;
   readonly callback: () => void;
-  /** null once it fired, and while the machine is suspended. */
+  /** The scheduled event. Null once the timer has fired, or if it was set while the machine is suspended. */
   event: ScheduledEvent | null;
-  /** It may still wait for its process to be resumed. */
+  /** Whether the timer has fired. Its callback may still be waiting for a paused process to resume. */
   isFired: boolean;
 }

@@ -4,11 +4,11 @@ import type { SimulatedProcess } from './process.ts';
 const LOOK_EVERY_MS = 100;
 
 /**
- * A replica that was told to close, with nothing else in its process: that has to end by itself, once nothing is left that
- * it waits for. Real programs go on for ever where a timer is left.
+ * Watches a replica that was asked to close. Its process must exit by itself once `close()` has settled and
+ * no timers remain, because a leftover timer would keep a real process alive forever.
  */
 export class Closing {
-  /** To be started again as soon as it has ended. */
+  /** Whether to restart the process as soon as it has exited. */
   startsAgain = false;
   readonly #process: SimulatedProcess;
   readonly #clock: SimulatedClock;
@@ -17,9 +17,10 @@ export class Closing {
   #patienceMs: number;
 
   /**
-   * @param withinMs - of its machine's time, as long as that goes on, and of everybody's.
-   * @param ended - called once it has ended, with null, or with what keeps it alive after all that time. Not when it was
-   *   killed meanwhile.
+   * @param withinMs - The time limit. It counts only while the process runs, by the slower of the machine's
+   *   clock and true time.
+   * @param ended - Called with null when the process exits, or with the reason it is still alive when the
+   *   time limit passes. Not called if the process is killed first.
    */
   constructor(
     { process, clock }: { readonly process: SimulatedProcess; readonly clock: SimulatedClock },
@@ -32,7 +33,7 @@ export class Closing {
     this.#ended = ended;
   }
 
-  /** One that is paused hears of it when it goes on. */
+  /** Delivers the close request to the process. A paused process receives it when it resumes. */
   begin(close: () => Promise<void>): void {
     this.#process.deliver(`${this.#process.name} closes`, 'input', () => {
       close().then(() => {
@@ -49,7 +50,8 @@ export class Closing {
       const passedMs = (this.#clock.localUs - localUs) / 1000;
       if (this.#process.state === 'running')
         this.#patienceMs -= Math.min(LOOK_EVERY_MS, Math.max(0, passedMs));
-      // A timer that has just fired may set another at the end of its turn, which comes at this very moment.
+      // Poll one microsecond later: a timer that has just fired may set another one at the end of its
+      // event-loop turn, which has the same timestamp.
       simulation.schedule(1, `${name} is closing`, () => this.#look());
     });
   }

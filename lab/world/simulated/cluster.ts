@@ -17,14 +17,17 @@ import type { Simulation } from './simulation.ts';
 export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly simulation: Simulation;
   readonly scenario: Scenario;
-  /** A fresh one for each start of a process on this machine. */
+  /** Creates a new state machine for each start of a process on the machine. */
   readonly stateMachine: (machine: NodeId) => StateMachine<Command, Result, Query, Answer>;
-  /** Default: the node's own. */
+  /** The command codec. Default: the node's default codec. */
   readonly codec?: CommandCodec<Command> | undefined;
-  /** Further groups on the same machines. Default: none. */
+  /** Additional Raft groups on the same machines. Default: none. */
   readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[];
   readonly observe: (observation: WorldObservation) => void;
-  /** A change of the membership that did not come about in time, or a false answer to who asked for it. */
+  /**
+   * Called with a violation: a membership change or a close took too long, or a replica gave the operator a
+   * wrong answer.
+   */
   readonly found: (violation: Violation) => void;
 }
 
@@ -35,7 +38,10 @@ type Build<Command, Result, Query, Answer> = (
 
 const EMPTIED_WITHIN_US = 1_000_000;
 
-/** A cluster in virtual time. Its disks can be copied, so that a replica meets what it was, or a stray double of itself. */
+/**
+ * A cluster that runs in virtual time. Its disks can be copied, in order to roll a replica back or to start a
+ * duplicate of it.
+ */
 export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   SimulatedMachine<Command, Result, Query, Answer>
 > {
@@ -46,7 +52,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   readonly #simulation: Simulation;
   readonly #isHost: boolean;
   readonly #rotted = new Set<NodeId>();
-  /** Those whose disk was ever set back. */
+  /** Machines whose disk has ever been rolled back. */
   readonly #setBack = new Set<NodeId>();
 
   constructor(options: SimulatedClusterOptions<Command, Result, Query, Answer>) {
@@ -100,7 +106,11 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     return isDamaged && this.#isHost && this.#rotted.has(replica);
   }
 
-  /** A host that does not know any more who it is, or which groups it has, says that its disk has to be emptied. Its operator does so. */
+  /**
+   * Handles a replica's failure to open. If bit rot has destroyed a multi-group host's identity or group
+   * list, the host reports that its disk must be wiped, and this method does so as an operator would. Any
+   * other error fails the simulation.
+   */
   #onRefusal(replica: NodeId, error: unknown): void {
     if (!this.#isLost(replica, error)) {
       this.#simulation.fail(error, `the start of ${replica}`);
@@ -110,7 +120,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     this.#simulation.schedule(EMPTIED_WITHIN_US, `${replica} was emptied`, () => this.restart(replica));
   }
 
-  /** Also one whose disk was set back, or that is a mere double. */
+  /** Also allows a replica to stop if its disk was rolled back or must be wiped, or if it is a duplicate. */
   override mayStop(machine: NodeId, error: unknown): boolean {
     if (super.mayStop(machine, error) || this.#isLost(machine, error)) return true;
     const isDouble = this.#doubles.has(machine);
@@ -119,7 +129,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
       : isDouble && error instanceof Removed;
   }
 
-  /** Kills the process and sets its disk back to what it held when it was copied. */
+  /** Kills the process and restores its disk from an earlier copy. */
   rollBack(replica: NodeId, disk: DiskCopy): void {
     this.crash(replica, { power: false });
     this.machine(replica).replaceDisk(disk);
@@ -128,8 +138,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   }
 
   /**
-   * Starts another machine, under its own name and address, that runs a replica of the given id, with a copy
-   * of a disk or an empty one. The cluster does not count on it, and nor do its clients.
+   * Starts an extra machine, with its own name and address, that runs a replica with an existing id. Its disk
+   * is a copy or is empty. The cluster and its clients do not count it as one of their machines.
    */
   startDouble(double: {
     readonly name: NodeId;
@@ -166,10 +176,16 @@ function networkOf(simulation: Simulation, { network }: Scenario): SimulatedNetw
   });
 }
 
-/** In so many runs messages are made of the bytes that arrive. */
+/**
+ * The share of runs, per thousand, in which receivers decode the message bytes instead of using the cached
+ * envelope.
+ */
 const DECODES_PER_MILLE = 125;
 
-/** No byte changes on its way, and nobody changes a message: so whoever gets the bytes may as well get what they were made of. */
+/**
+ * A codec that skips decoding by attaching the envelope to its bytes. This is safe because the network never
+ * alters bytes and messages are immutable.
+ */
 function codecThatRemembers(): EnvelopeCodec {
   return {
     encode: (envelope) => {
@@ -181,19 +197,25 @@ function codecThatRemembers(): EnvelopeCodec {
   };
 }
 
-/** Not by a `WeakMap`: each of its keys is work for every collection of garbage. */
+/**
+ * Encoded bytes that carry their source envelope. A `WeakMap` would be slower, because each key adds work to
+ * every garbage collection.
+ */
 type Remembering = Uint8Array & { envelope?: Envelope };
 
 function linksOf(network: SimulatedNetwork): Links {
   return {
     cut: (links) => network.cut(links),
     flap: (links, turn) => network.flap(links, rangeUs(turn)),
-    trouble: (links, trouble) => network.override(links, qualityOf(trouble)),
+    degrade: (links, trouble) => network.override(links, qualityOf(trouble)),
     isSound: (link, latencyMaxMs) => network.isSound(link, latencyMaxMs * 1000),
   };
 }
 
-/** What is null stays as it was. */
+/**
+ * Converts a network fault to link settings. Null fields are omitted, so the link keeps its current values
+ * for them.
+ */
 function qualityOf(given: LinkTrouble): Partial<LinkQuality> {
   const { latency, lossPerMille, duplicatePerMille, bytesPerSecond = null } = given;
   return {

@@ -1,10 +1,10 @@
 import type { SimulatedRandom } from './random.ts';
 import { SortedTable } from './sorted-table.ts';
 
-/** One put or delete; keys as in `SortedTable`. */
+/** One put or delete. Keys are encoded as in `SortedTable`. */
 export interface TableChange {
   readonly key: string;
-  /** null deletes. */
+  /** The new value, or null to delete the key. */
   readonly value: Uint8Array | null;
 }
 
@@ -14,18 +14,24 @@ export interface DatabaseEntry {
 }
 
 /**
- * What one database holds, on the medium and on its way there. LevelDB appends each batch to one log, so
- * a synced batch makes all before it durable, and a power cut keeps a prefix of what was not synced; a
- * batch is there as a whole or not at all.
+ * The contents of one simulated LevelDB, both durable and not yet synced. LevelDB appends each batch to a
+ * single log, so a synced batch makes all earlier batches durable, and a power loss keeps a prefix of the
+ * unsynced ones. Batches are atomic.
  */
 export class DatabaseContent {
-  /** As the open handle sees it. */
+  /** The contents as the open handle sees them. */
   table = new SortedTable();
-  /** false: LevelDB finds it corrupt. Whoever has it open goes on. */
+  /**
+   * False if LevelDB would refuse to open the database as corrupt. A handle that is already open keeps
+   * working.
+   */
   opens = true;
   #durable = new SortedTable();
   #logged: (readonly TableChange[])[] = [];
-  /** The latest durable batches in the log, with what each took the place of; a reopening begins another log. */
+  /**
+   * The most recent durable batches in the log, with the values they replaced. Reopening starts a new log and
+   * clears this.
+   */
   #journal: JournalChange[][] = [];
 
   write(batch: readonly TableChange[], sync: boolean): void {
@@ -34,12 +40,14 @@ export class DatabaseContent {
     if (sync) this.#settle(this.#logged.length);
   }
 
-  /** A write that failed or was cut short and reached the log: it shows once the log is replayed. */
+  /**
+   * Adds a failed or interrupted write to the log only. The write becomes visible when the log is replayed.
+   */
   logOnly(batch: readonly TableChange[]): void {
     this.#logged.push(batch);
   }
 
-  /** LevelDB replays its log when it opens, and makes durable what it found. */
+  /** Replays the log and makes its contents durable, as LevelDB does when it opens. */
   reopen(): void {
     this.#settle(this.#logged.length);
     this.#journal = [];
@@ -53,11 +61,12 @@ export class DatabaseContent {
   }
 
   /**
-   * The medium changes what is durable, and LevelDB tells nobody (measured: one flipped bit in its log lost 45 of 60
-   * synced writes). A value that differs is read at once, all else shows when the log is replayed. What the last sync
-   * made durable does not vanish by itself: perhaps nothing else tells of that sync yet (docs/decisions/0005).
+   * Corrupts durable data without any error from LevelDB (measured: one flipped bit in its log lost 45 of 60
+   * synced writes). A changed value is visible immediately; other damage appears when the log is replayed.
+   * The last synced batch is never lost on its own, because there may be no other evidence of that sync yet
+   * (docs/decisions/0005).
    *
-   * @returns false when there is nothing durable.
+   * @returns false if there is no durable data.
    */
   rot(random: SimulatedRandom): boolean {
     if (this.#durable.size === 0) return false;
@@ -67,12 +76,12 @@ export class DatabaseContent {
     return true;
   }
 
-  /** Bytes of keys and values, as the open handle sees them. */
+  /** The total bytes of keys and values, as the open handle sees them. */
   get size(): number {
     return this.table.bytes;
   }
 
-  /** In byte order. */
+  /** Returns a copy of all entries, sorted by key bytes. */
   entries(): DatabaseEntry[] {
     const view = this.table.view();
     const entries = view.keys.map((key) => ({
@@ -83,7 +92,7 @@ export class DatabaseContent {
     return entries;
   }
 
-  /** The first `count` batches of the log are durable. */
+  /** Makes the first `count` unsynced batches durable. */
   #settle(count: number): void {
     for (const batch of this.#logged.splice(0, count)) {
       this.#journal.push(batch.map(({ key }) => ({ key, before: this.#durable.get(key) ?? null })));
@@ -97,7 +106,7 @@ export class DatabaseContent {
     this.#journal = [];
   }
 
-  /** Consecutive batches of the log are not replayed: their puts, deletes and overwrites never were. */
+  /** Drops a range of consecutive batches from the log, as if their puts and deletes had never happened. */
   #loseRun(random: SimulatedRandom): boolean {
     const last = this.#journal.length - 1;
     if (last < 1) return false;
@@ -112,7 +121,7 @@ export class DatabaseContent {
     return true;
   }
 
-  /** A key has the value again that it had before it was overwritten or deleted. */
+  /** Restores the value that a random key had before it was overwritten or deleted. */
   #bringBack(random: SimulatedRandom): boolean {
     const older = this.#journal.flat().filter(({ before }) => before !== null);
     const one = older[random.integer(0, Math.max(1, older.length))];
@@ -138,7 +147,7 @@ const JOURNAL_BATCHES = 128;
 
 interface JournalChange {
   readonly key: string;
-  /** null: it was not there. */
+  /** The previous value, or null if the key did not exist. */
   readonly before: Uint8Array | null;
 }
 

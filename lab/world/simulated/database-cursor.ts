@@ -1,22 +1,24 @@
 import type { TableView } from './sorted-table.ts';
 
-/** As abstract-level hands them to a database, keys already encoded. */
+/** Range options as abstract-level passes them to a database, with the keys already encoded. */
 export interface RangeOptions {
   readonly gt?: Uint8Array;
   readonly gte?: Uint8Array;
   readonly lt?: Uint8Array;
   readonly lte?: Uint8Array;
   readonly reverse: boolean;
-  /** Below zero: none. */
+  /** The maximum number of entries. A negative value means no limit. */
   readonly limit: number;
 }
 
-/** One character per byte: such strings compare as the bytes do. */
+/** Converts a key to a string with one character per byte, which sorts in the same order as the bytes. */
 export function tableKey(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }
 
-/** A place in a range of a table as it was when the cursor was made. */
+/**
+ * A position within a key range of a table. The cursor sees the table as it was when the cursor was created.
+ */
 export class DatabaseCursor {
   readonly #view: TableView;
   readonly #reverse: boolean;
@@ -41,7 +43,7 @@ export class DatabaseCursor {
     this.#at = this.#reverse ? this.#to - 1 : this.#from;
   }
 
-  /** The next entries, at most `count`; fewer only at the end. */
+  /** Returns the next `count` entries, or fewer at the end of the range. */
   take(count: number): [key: string, value: Uint8Array][] {
     const taken: [string, Uint8Array][] = [];
     while (taken.length < count && this.#left > 0 && this.#at >= this.#from && this.#at < this.#to) {
@@ -55,7 +57,10 @@ export class DatabaseCursor {
     return taken;
   }
 
-  /** Goes to the target, or past it in the direction of travel; outside the range there is nothing. */
+  /**
+   * Moves to the target key or, if it is absent, to the next key in the direction of iteration. A position
+   * outside the range yields no entries.
+   */
   seek(target: Uint8Array): void {
     this.#at = this.#reverse ? this.#after(target) - 1 : this.#view.firstAtOrAfter(tableKey(target));
   }

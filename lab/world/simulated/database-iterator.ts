@@ -8,15 +8,18 @@ export type DatabaseIteratorOptions = Omit<
 > &
   RangeOptions;
 
-/** The database, as far as an iterator needs it. */
+/** The part of the database that an iterator needs. */
 interface ScannedDatabase {
   submit<T>(what: string, kinds: readonly DeviceOperationKind[], apply: () => T): Promise<T>;
 }
 
-/** Shows the database as it was when the iterator was made. */
+/** Iterates over the database as it was when the iterator was created. */
 export class SimulatedIterator extends AbstractIterator<ScannedDatabase, Uint8Array, Uint8Array> {
   readonly #cursor: DatabaseCursor;
-  /** Read from the device and not yet handed out, as classic-level does: one read serves many `next`s. */
+  /**
+   * Entries that have been read from the device but not yet returned. As in classic-level, one read serves
+   * many `next()` calls.
+   */
   #readAhead: [Uint8Array, Uint8Array][] = [];
 
   constructor(database: ScannedDatabase, cursor: DatabaseCursor, options: DatabaseIteratorOptions) {

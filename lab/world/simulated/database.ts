@@ -11,35 +11,35 @@ import {
   WRITE,
 } from './device.ts';
 
-/** What a handle needs of the machine it runs on. */
+/** The services that a database handle needs from the machine it runs on. */
 export interface DatabaseHost {
   readonly directory: string;
-  /** Of the process, for labels. */
+  /** The name of the process, used in event labels. */
   readonly name: string;
-  /** Does it when its time has come; never settles once the process died. */
+  /** Runs an operation on the device after its latency. The promise never settles if the process dies. */
   submit<T>(operation: DeviceOperation<T>): Promise<T>;
-  /** Whether so many bytes more may be written. */
+  /** Whether the device has space for this many more bytes. */
   fits(bytes: number): boolean;
-  /** What was written, for whoever compares runs. */
+  /** Adds written bytes to the run digest. */
   recordBytes(bytes: Uint8Array): void;
-  /** Takes the database for this handle, or throws why not. */
+  /** Locks the database for this handle and returns its contents. Throws if the database cannot be opened. */
   claim(options: { readonly createIfMissing: boolean; readonly errorIfExists: boolean }): DatabaseContent;
   release(): void;
 }
 
 /**
- * One handle on a simulated LevelDB: the production backend talks to it through abstract-level as it
- * talks to the real one. Every request is an operation of the device, so it takes time, fails by
- * injected faults, and never settles once its process died.
+ * One handle on a simulated LevelDB. The production backend uses it through abstract-level, exactly as it
+ * uses the real one. Every request is a device operation, so it takes time, can fail through an injected
+ * fault, and never settles if its process dies.
  *
- * Every private method that abstract-level would otherwise answer by itself is here: its defaults
+ * The class implements every private method for which abstract-level has a default, because those defaults
  * succeed without doing anything.
  */
 export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Array, Uint8Array, Uint8Array> {
   readonly #host: DatabaseHost;
   readonly #underWay = new Set<Promise<unknown>>();
   #content: DatabaseContent | null = null;
-  /** After a failed write, LevelDB takes no more until it is reopened. */
+  /** The error of the first failed write. LevelDB rejects all later writes until it is reopened. */
   #writeFailure: Error | null = null;
 
   constructor(host: DatabaseHost) {
@@ -61,10 +61,10 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
     });
   }
 
-  /** What is under way finishes first, as at the real one. */
+  /** Waits for pending writes before closing, as the real LevelDB does. */
   async _close(): Promise<void> {
     await Promise.allSettled([...this.#underWay]);
-    // It gives up what it holds whatever the disk does.
+    // Closing has no operation kind, so it releases the lock even when the disk is failing.
     await this.submit('close', [], () => {
       this.#content = null;
       this.#host.release();
@@ -118,7 +118,7 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
     return new SimulatedIterator(this, new DatabaseCursor(this.#opened().table.view(), options), options);
   }
 
-  /** One operation of the device on behalf of this handle, for its iterators. */
+  /** Submits one device operation for this handle. It is public so that iterators can use it. */
   submit<T>(
     what: string,
     kinds: readonly DeviceOperationKind[],
@@ -131,7 +131,8 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
       label: `${name} db ${what} '${directory}'`,
       apply,
       interrupt,
-      // The door reads tables as any other files, before LevelDB opens or looks into them.
+      // The production wrapper reads table files directly before LevelDB opens or queries them, so those
+      // calls fail with file system errors.
       failure: (code) =>
         what === 'open' || what === 'get'
           ? deviceError(code, `read '${directory}'`)
@@ -146,7 +147,7 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
       'write',
       sync ? SYNCED_WRITE : WRITE,
       () => {
-        // One that was under way when another failed fails too.
+        // A write that was in flight when another write failed also fails.
         if (this.#writeFailure !== null) throw this.#writeFailure;
         this.#recordBatch(batch);
         if (!this.#host.fits(bytesOf(batch))) {
@@ -186,17 +187,17 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
   }
 }
 
-/** An error shaped like classic-level's. */
+/** Creates an error with the same shape as classic-level's errors. */
 export function levelError(code: string, message: string): Error {
   return Object.assign(new Error(message), { code });
 }
 
-/** What LevelDB says of a full disk, in words only. */
+/** Creates LevelDB's error for a full disk, which only its message identifies. */
 export function noSpaceIn(directory: string): Error {
   return levelError('LEVEL_IO_ERROR', `IO error: ${directory}: No space left on device`);
 }
 
-/** That its log grows by. */
+/** Returns the number of bytes that the batch adds to LevelDB's log. */
 function bytesOf(batch: readonly TableChange[]): number {
   return batch.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
 }

@@ -8,24 +8,24 @@ import { normalizePath } from './file-tree.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { SimulatedRandom } from './random.ts';
 
-/** All databases of one machine at one moment, by folder. */
+/** A point-in-time copy of all databases on one machine, by directory. */
 export type DatabasesCopy = readonly (readonly [directory: string, entries: readonly DatabaseEntry[]])[];
 
-/** The LevelDBs of one machine, by folder; they outlive the processes there. */
+/** The simulated LevelDB databases of one machine, by directory. They outlive the machine's processes. */
 export class SimulatedDatabases {
   readonly #device: SimulatedDevice;
   readonly #databases = new Map<string, DatabaseContent>();
   readonly #holders = new Map<string, SimulatedProcess>();
   readonly #processes = new Set<SimulatedProcess>();
 
-  /** @param disk - where their folders are. */
+  /** @param disk - The file system that contains the databases' directories. */
   constructor(device: SimulatedDevice, disk: Pick<SimulatedDisk, 'onRename'>) {
     this.#device = device;
     disk.onRename = (from, to) => this.#follow(from, to);
     device.holds(() => this.size);
   }
 
-  /** LevelDB as one process sees it. */
+  /** Returns the `OpenDatabase` function for one process. */
   door(process: SimulatedProcess): OpenDatabase {
     this.#processes.add(process);
     process.onKill(() => this.#bury(process));
@@ -44,9 +44,10 @@ export class SimulatedDatabases {
   }
 
   /**
-   * What a crash does once every process is dead. Without `power` every completed write stays; with it,
-   * a prefix of what was not synced does.
-   * @throws Error when a process that uses these databases still lives.
+   * Applies the effects of a crash, after every process has died. Without `power`, every completed write
+   * survives. With it, only a prefix of the unsynced writes survives.
+   *
+   * @throws Error if a process that uses these databases is still alive.
    */
   crash(options: { readonly power: boolean }): void {
     this.#requireDead();
@@ -56,20 +57,28 @@ export class SimulatedDatabases {
     }
   }
 
-  /** @throws Error when a process that uses these databases still lives. */
+  /**
+   * Deletes all databases.
+   *
+   * @throws Error if a process that uses these databases is still alive.
+   */
   wipe(): void {
     this.#requireDead();
     this.#databases.clear();
   }
 
-  /** What each database shows now. */
+  /** Returns a copy of the currently visible contents of each database. */
   copy(): DatabasesCopy {
     return [...this.#databases.keys()]
       .sort()
       .map((directory) => [directory, this.#databases.get(directory)?.entries() ?? []] as const);
   }
 
-  /** These databases and no others, durable. @throws Error when a process that uses them still lives. */
+  /**
+   * Replaces all databases with the given copy, durably.
+   *
+   * @throws Error if a process that uses these databases is still alive.
+   */
   replace(copy: DatabasesCopy): void {
     this.wipe();
     for (const [directory, entries] of copy) {
@@ -80,22 +89,26 @@ export class SimulatedDatabases {
     }
   }
 
-  /** Bytes of all keys and values. */
+  /** The total bytes of all keys and values. */
   get size(): number {
     let bytes = 0;
     for (const content of this.#databases.values()) bytes += content.size;
     return bytes;
   }
 
-  /** Every entry of a database as a program would read it now, in byte order; null when there is none. */
+  /**
+   * Returns the entries of a database as a program would read them now, sorted by key bytes. Returns null if
+   * there is no such database.
+   */
   inspect(directory: string): { readonly key: Uint8Array; readonly value: Uint8Array }[] | null {
     return this.#databases.get(normalizePath(directory))?.entries() ?? null;
   }
 
   /**
-   * The medium rots in so many durable places of these; or in all, so that they do not open any more.
+   * Causes bit rot at `places` random durable locations in the selected databases. With `'all'`, those
+   * databases can no longer be opened.
    *
-   * @returns how many places it found to rot.
+   * @returns the number of locations damaged.
    */
   rot(
     places: number | 'all',
@@ -115,7 +128,10 @@ export class SimulatedDatabases {
     return hit;
   }
 
-  /** At once durable, also where the rename is not: the folder is back then, and empty. */
+  /**
+   * Moves databases along with a renamed directory. The move is durable immediately: if a power loss undoes
+   * the rename, the old directory reappears empty.
+   */
   #follow(from: string, to: string): void {
     for (const [directory, content] of [...this.#databases]) {
       if (directory !== from && !directory.startsWith(`${from}/`)) continue;
@@ -126,7 +142,7 @@ export class SimulatedDatabases {
 
   #requireDead(): void {
     const [living] = this.#processes;
-    if (living !== undefined) throw new Error(`process ${living.name} still lives: kill it first`);
+    if (living !== undefined) throw new Error(`process ${living.name} is still alive: kill it first`);
   }
 
   #claim(
@@ -137,7 +153,7 @@ export class SimulatedDatabases {
     if (this.#holders.has(directory)) {
       throw levelError('LEVEL_LOCKED', `IO error: lock ${directory}/LOCK: already held by process`);
     }
-    // It begins a new manifest and a new log each time.
+    // LevelDB writes a new manifest and a new log each time it opens, so opening needs free space.
     if (!this.#device.fits(1)) throw noSpaceIn(directory);
     let content = this.#databases.get(directory);
     if (content === undefined) {

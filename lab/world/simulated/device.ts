@@ -6,9 +6,9 @@ import { checkRange, type RangeUs, type SimulatedRandom } from './random.ts';
 import type { Simulation } from './simulation.ts';
 
 export interface DeviceLatency {
-  /** Of reads, opens and look-ups. */
+  /** The latency of reads, opens and lookups. */
   readonly read: RangeUs;
-  /** Of writes, and of changes of names. */
+  /** The latency of writes and of directory changes (create, rename, remove). */
   readonly write: RangeUs;
   readonly sync: RangeUs;
 }
@@ -19,10 +19,13 @@ export const defaultDeviceLatency: DeviceLatency = {
   sync: { fromUs: 200, toUs: 1_000 },
 };
 
-/** `name` stands for creating, renaming and removing. */
+/** The kinds of device operation. `name` covers creating, renaming and removing. */
 export type DeviceOperationKind = 'read' | 'write' | 'sync' | 'name';
 
-/** What a crash found under way, or what a fault struck. */
+/**
+ * Why an operation did not complete: an injected fault failed it, or its process was killed while it was in
+ * flight.
+ */
 export type Interruption = 'failed' | 'killed';
 
 export const READ: readonly DeviceOperationKind[] = ['read'];
@@ -32,26 +35,29 @@ export const NAME: readonly DeviceOperationKind[] = ['name'];
 export const SYNCED_WRITE: readonly DeviceOperationKind[] = ['write', 'sync'];
 
 export interface DeviceOperation<T> {
-  /** Their latencies add up, and a fault of any of them strikes. */
+  /**
+   * The kinds of work involved. Their latencies add up, and a fault for any of these kinds fails the
+   * operation.
+   */
   readonly kinds: readonly DeviceOperationKind[];
   readonly label: string;
-  /** Takes effect, at the moment it completes. What it throws rejects the operation. */
+  /** Performs the operation, at the moment it completes. If this throws, the operation's promise rejects. */
   apply(): T;
-  /** What is left when it does not complete: anything that it might have done. */
+  /** Applies a random partial effect when the operation does not complete. */
   interrupt?(by: Interruption, random: SimulatedRandom): void;
-  /** The error that an injected fault shows; by default one like Node's. */
+  /** Creates the error for an injected fault. Default: an error like Node's file system errors. */
   failure?(code: string): Error;
 }
 
 /**
- * The storage device of one machine: everything that its files and its databases do passes here, takes
- * its time, and fails when a fault says so. Operations under way together complete in any order.
+ * The storage device of one simulated machine. Every file and database operation passes through it, takes
+ * virtual time, and can be failed by an injected fault. Concurrent operations complete in any order.
  */
 export class SimulatedDevice {
   readonly simulation: Simulation;
-  /** For labels. */
+  /** The name of the machine. */
   readonly name: string;
-  /** For what crashes and faults leave behind; latencies have a stream of their own. */
+  /** The random stream that decides what crashes and faults leave behind. Latencies use a separate stream. */
   readonly random: SimulatedRandom;
   readonly #latencyRandom: SimulatedRandom;
   #latency: DeviceLatency;
@@ -65,7 +71,7 @@ export class SimulatedDevice {
   });
   #failed = 0;
   readonly #holders: (() => number)[] = [];
-  /** How many bytes fit on it; of several bounds the least counts. */
+  /** The capacity limits of the active faults. The smallest applies. */
   #capacities: { readonly bytes: number }[] = [];
 
   constructor(options: {
@@ -81,12 +87,15 @@ export class SimulatedDevice {
     this.#latency = checkLatency(options.latency ?? defaultDeviceLatency);
   }
 
-  /** Of operations begun from now on, as long as nothing slows it. */
+  /** Sets the base latency of new operations, which applies while no slowdown is active. */
   setLatency(latency: DeviceLatency): void {
     this.#latency = checkLatency(latency);
   }
 
-  /** Operations begun before the returned function is called take so long. Of several the latest counts. */
+  /**
+   * Overrides the latency of operations that start before the returned function is called. If overrides
+   * overlap, the latest wins.
+   */
   slow(latency: DeviceLatency): () => void {
     const slowness = { latency: checkLatency(latency) };
     this.#slownesses.push(slowness);
@@ -96,14 +105,15 @@ export class SimulatedDevice {
   }
 
   /**
-   * The next `times` operations of this kind fail with `code` (`EIO` by default; `ENOSPC`, ...). A failed
-   * write may have happened in part; a failed sync leaves unknown what is durable. Faults add up; the
-   * returned function takes back what did not strike yet.
-   * @throws RangeError unless `times` is a whole number from 1 on.
+   * Fails the next `times` operations of this kind with `code`, such as `EIO` (the default) or `ENOSPC`. A
+   * failed write may be partly applied, and after a failed sync it is unknown what is durable. Faults
+   * accumulate. The returned function cancels the failures that have not happened yet.
+   *
+   * @throws RangeError if `times` is not a positive integer.
    */
   failNext(kind: DeviceOperationKind, times: number, code = 'EIO'): () => void {
     if (!Number.isSafeInteger(times) || times < 1) {
-      throw new RangeError(`a fault strikes a whole number of times, 1 or more, got ${times}`);
+      throw new RangeError(`the number of operations to fail must be an integer, 1 or more, got ${times}`);
     }
     const fault = { kind, code, times };
     this.#faults.push(fault);
@@ -112,12 +122,12 @@ export class SimulatedDevice {
     };
   }
 
-  /** Whoever keeps bytes on this device says how many. */
+  /** Registers a function that returns how many bytes one user of this device (files or databases) stores. */
   holds(bytes: () => number): void {
     this.#holders.push(bytes);
   }
 
-  /** Only so many bytes more fit, until the returned function is called. What is removed makes room. */
+  /** Leaves only `bytesLeft` bytes free until the returned function is called. Deleting data frees space. */
   fill(bytesLeft: number): () => void {
     const capacity = { bytes: this.#used() + bytesLeft };
     this.#capacities.push(capacity);
@@ -126,7 +136,7 @@ export class SimulatedDevice {
     };
   }
 
-  /** How many bytes more fit. */
+  /** The number of free bytes. */
   get room(): number {
     return this.space.freeBytes;
   }
@@ -137,30 +147,38 @@ export class SimulatedDevice {
     return { freeBytes: Math.max(0, totalBytes - this.#used()), totalBytes };
   }
 
-  /** Whether so many bytes more fit; whoever asks fails where they do not. */
+  /**
+   * Whether this many more bytes fit. A false result is counted as a failed operation, so the caller must
+   * fail.
+   */
   fits(bytes: number): boolean {
     if (bytes <= this.room) return true;
     this.#failed += 1;
     return false;
   }
 
-  /** Whether no fault is at work on it, nor waits to strike. */
+  /** Whether no fault is active or pending on the device. */
   get isSound(): boolean {
     const troubles = [this.#slownesses, this.#faults, this.#capacities];
     return !this.#stalls.held && troubles.every(({ length }) => length === 0);
   }
 
-  /** Operations that faults made fail so far, the lack of room included. */
+  /**
+   * The number of operations that faults have failed so far, including those that failed for lack of space.
+   */
   get failedOperations(): number {
     return this.#failed;
   }
 
-  /** Every operation hangs, those under way too, until the returned function is called. */
+  /** Hangs every operation, including those in flight, until the returned function is called. */
   stall(): () => void {
     return this.#stalls.take();
   }
 
-  /** Settles through the process: never when it died, later when it is paused. */
+  /**
+   * Starts an operation. The result is delivered through the process, so it is delayed while the process is
+   * paused and never arrives if the process dies.
+   */
   submit<T>(process: SimulatedProcess, operation: DeviceOperation<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       if (!process.alive) return;
@@ -184,7 +202,10 @@ export class SimulatedDevice {
     });
   }
 
-  /** The process died: what it had under way happens wholly, partly or not at all, here and now. */
+  /**
+   * Interrupts a dead process's in-flight operations. Each is applied immediately: completely, partly or not
+   * at all.
+   */
   abandon(process: SimulatedProcess): void {
     for (const one of [...this.#underWay]) {
       if (one.process !== process) continue;
@@ -214,7 +235,10 @@ export class SimulatedDevice {
     return latencyUs;
   }
 
-  /** The code of the oldest fault waiting for such an operation; null when none is. */
+  /**
+   * Consumes one failure from the oldest pending fault for these kinds, and returns its error code. Returns
+   * null if there is no such fault.
+   */
   #takeFault(kinds: readonly DeviceOperationKind[]): string | null {
     if (this.#faults.length === 0) return null;
     const fault = this.#faults.find((one) => kinds.includes(one.kind));
@@ -233,7 +257,7 @@ const boundless: DiskSpace = {
 interface UnderWay {
   readonly process: SimulatedProcess;
   readonly label: string;
-  /** null while it hangs at a stalled device. */
+  /** The completion event. Null while the operation is hung on a stalled device. */
   event: ScheduledEvent | null;
   readonly finish: () => void;
   readonly interrupt: () => void;
@@ -252,7 +276,7 @@ function attempt<T>(
   }
 }
 
-/** An error shaped like Node's file system errors. */
+/** Creates an error with the same shape as Node's file system errors. */
 export function deviceError(code: string, what: string): NodeJS.ErrnoException {
   const meaning = MEANINGS[code] ?? 'input/output failure';
   return Object.assign(new Error(`${code}: ${meaning}, ${what}`), { code });

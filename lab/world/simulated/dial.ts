@@ -16,19 +16,25 @@ import type { SimulatedProcess } from './process.ts';
 import type { SimulatedRandom } from './random.ts';
 import { SimulatedStream } from './stream.ts';
 
-/** A client that is no member, in a simulated network. */
+/** An external client (one that is not a cluster member) on a simulated network. */
 export interface DiallingClient {
   readonly network: SimulatedNetwork;
   readonly process: SimulatedProcess;
   readonly clock: Clock;
-  /** The machine next to its own: the same links lead from both to all others. */
+  /** The machine whose network links the client shares, so that both are affected by the same partitions. */
   readonly beside: NodeId;
   readonly random: SimulatedRandom;
-  /** So often a connection breaks just before something arrives at the client: an integer 0..1000. */
+  /**
+   * The probability, per thousand, that a connection breaks just before a message reaches the client. An
+   * integer from 0 to 1000.
+   */
   readonly breaksPerMille: number;
 }
 
-/** Reaches replicas at the endpoints of `simulatedTransport`, as the client's own dial does over TCP. */
+/**
+ * Creates a `Dial` that connects to the endpoints of `simulatedTransport`, as the client's default dial does
+ * over TCP.
+ */
 export function simulatedDial(client: DiallingClient): Dial {
   const use = { sends: 0 };
   return (to, hello, owner) => new Dialled(client, use, { to, hello, owner });
@@ -48,7 +54,10 @@ class Dialled implements DialledChannel {
   readonly #channel: ClientChannel;
   readonly #life: LifeWatch;
   readonly #timer: TimerHandle;
-  /** Where it has arrived. */
+  /**
+   * The server that this connection reached. Null until the first data arrives, and undefined if no server
+   * was listening.
+   */
   #server: Endpoint['server'] | null = null;
 
   constructor(client: DiallingClient, use: Use, call: Call) {
@@ -127,13 +136,16 @@ class Dialled implements DialledChannel {
     this.#up.send(frame, () => this.#atReplica(() => this.#down.send(frame, heard)));
   }
 
-  /** What arrives first finds out who is there. */
+  /**
+   * Delivers data to the replica. The first delivery determines which server, if any, the connection has
+   * reached.
+   */
   #atReplica(deliver: () => void): void {
     if (this.#server === null) {
       const endpoint = this.#client.network.endpoint(this.#call.to.address);
       this.#server = endpoint?.listening === true ? endpoint.server : undefined;
     }
-    // Where nobody listens the system itself answers.
+    // If no process is listening, the operating system itself refuses the connection.
     if (this.#server === undefined) deliver();
     else this.#server.process.deliver(`${this.#server.process.name} receive`, 'input', deliver);
   }
@@ -146,13 +158,14 @@ class Dialled implements DialledChannel {
   #reach(): Reached {
     const { id, address } = this.#call.to;
     const server = this.#server;
-    if (!server) return `nobody listens at ${address}`;
+    if (!server) return `no replica is listening at ${address}`;
     const reached = server.reachedBy(this.#call.hello.group);
     if (typeof reached === 'string') return reached;
-    if (reached.welcome.id !== id) return `${reached.welcome.id} answers there, and not ${id}`;
-    // The system ends what a process leaves open, unless it ends as well.
+    if (reached.welcome.id !== id)
+      return `expected ${id} at this address, but ${reached.welcome.id} answered`;
+    // The operating system closes a dead process's connections, unless the machine has lost power.
     server.process.onKill((power) => {
-      const end = (): void => this.#atClient(() => this.close(`the process at ${address} ended`));
+      const end = (): void => this.#atClient(() => this.close(`the process at ${address} exited`));
       if (!power) this.#down.send(NOTHING, end);
     });
     return reached;

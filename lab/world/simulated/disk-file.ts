@@ -4,7 +4,9 @@ import { type FileContent, wholeSectors } from './file-content.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { SimulatedRandom } from './random.ts';
 
-/** An open file of one process. It goes on working after the name is removed or renamed, as in POSIX. */
+/**
+ * Opens a file for one process. As in POSIX, the handle keeps working after the file is removed or renamed.
+ */
 export function openFile(
   device: SimulatedDevice,
   process: SimulatedProcess,
@@ -20,10 +22,12 @@ export function openFile(
   };
   const submit = <T>(operation: DeviceOperation<T>): Promise<T> =>
     open ? device.submit(process, operation) : Promise.reject(deviceError('EBADF', operation.label));
-  /** What lies within the file has its room. */
+  /** Returns how many bytes of a write fit on the device. Overwriting existing bytes needs no free space. */
   const bytesThatFit = (offset: number, length: number): number =>
     Math.min(length, Math.max(0, content.size - offset) + device.room);
-  /** `at` is asked when the write happens: appends under way together land in the order they complete. */
+  /**
+   * Submits a write. `at` is evaluated on completion, so concurrent appends land in the order they complete.
+   */
   const write = (at: () => number, data: Uint8Array): Promise<void> =>
     submit({
       kinds: WRITE,
@@ -33,7 +37,8 @@ export function openFile(
         const offset = at();
         const fits = bytesThatFit(offset, data.length);
         const hasRoom = device.fits(data.length - Math.max(0, content.size - offset));
-        // A Buffer, since those share their memory: one of its own costs more than all the rest of a small write.
+        // Copy into a Buffer, which uses a shared pool. A separate allocation would cost more than the rest
+        // of a small write.
         content.write(offset, Buffer.from(data.subarray(0, fits)));
         if (!hasRoom) throw deviceError('ENOSPC', labels.write);
       },
@@ -71,7 +76,8 @@ export function openFile(
       });
     },
     sync: () => {
-      // fdatasync covers what was written before the call; what completes meanwhile may miss it.
+      // fdatasync covers the writes that completed before the call. Writes that complete during it may not be
+      // covered.
       const upToChange = content.lastChange;
       return submit({
         kinds: SYNC,
@@ -91,7 +97,7 @@ export function openFile(
   };
 }
 
-/** All of it, nothing, or a prefix. */
+/** Chooses how many bytes of an interrupted write are applied: all, none, or a prefix. */
 function interruptedLength(length: number, random: SimulatedRandom): number {
   const way = random.integer(0, 3);
   if (way === 0) return 0;
@@ -100,11 +106,11 @@ function interruptedLength(length: number, random: SimulatedRandom): number {
 
 function checkPosition(value: number, what: string): void {
   if (!Number.isSafeInteger(value) || value < 0) {
-    throw new RangeError(`a file's ${what} must be a whole number, zero or more, got ${value}`);
+    throw new RangeError(`a file's ${what} must be a non-negative integer, got ${value}`);
   }
 }
 
-/** What would change the file rejects, as it does where the file was opened for reading alone. */
+/** Wraps a file so that every modifying call rejects, as it does on a file that was opened read-only. */
 export function readOnlyFile(file: DiskFile, path: string): DiskFile {
   const refuse = (): Promise<never> =>
     Promise.reject(deviceError('EBADF', `write '${path}', opened for reading`));

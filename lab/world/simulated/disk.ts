@@ -6,16 +6,16 @@ import type { SimulatedProcess } from './process.ts';
 import type { SimulatedRandom } from './random.ts';
 
 /**
- * The file system of one machine; it outlives the processes there. It promises what the `Disk` door
- * promises and otherwise behaves as badly as a file system may: names and bytes that were not synced are
- * kept, lost or torn when the power goes, and operations under way together complete in any order.
+ * The file system of one simulated machine, which outlives the machine's processes. It gives the guarantees
+ * of the `Disk` interface and otherwise behaves as badly as a file system may: on power loss, unsynced names
+ * and bytes are kept, lost or torn, and concurrent operations complete in any order.
  */
 export class SimulatedDisk {
   readonly #device: SimulatedDevice;
   readonly #tree = new FileTree();
   readonly #locks = new Map<string, SimulatedProcess>();
   readonly #processes = new Set<SimulatedProcess>();
-  /** Told of every rename: what lies in a folder besides files goes with it. */
+  /** Called on every rename, so that simulated databases can move with their directory. */
   onRename: (from: string, to: string) => void = () => {};
 
   constructor(device: SimulatedDevice) {
@@ -23,7 +23,7 @@ export class SimulatedDisk {
     device.holds(() => this.size);
   }
 
-  /** The disk as one process sees it. */
+  /** Returns the `Disk` interface for one process. */
   door(process: SimulatedProcess): Disk {
     this.#processes.add(process);
     process.onKill(() => this.#bury(process));
@@ -88,7 +88,7 @@ export class SimulatedDisk {
       },
       syncDirectory: (given) => {
         const path = normalizePath(given);
-        // What changed after the call is not covered, even if it completes earlier than the sync.
+        // The sync does not cover changes made after the call, even if they complete before the sync does.
         const upToChange = tree.lastChange;
         return device.submit(process, {
           kinds: SYNC,
@@ -98,7 +98,7 @@ export class SimulatedDisk {
       },
       space: (given) => {
         const path = normalizePath(given);
-        // The system counts this in memory: it takes no time of the device, and no fault of its operations strikes it.
+        // The kernel answers this from memory, so it takes no device time and injected failures do not apply.
         return device.submit(process, { kinds: [], label: label('statfs', path), apply: () => device.space });
       },
       lock: (given) => {
@@ -113,52 +113,70 @@ export class SimulatedDisk {
   }
 
   /**
-   * What a crash does to the files once every process is dead. Without `power` the system lives on and
-   * with it every completed write; with it, what was not synced is kept, lost or torn.
-   * @throws Error when a process that uses this disk still lives.
+   * Applies the effects of a crash, after every process has died. Without `power`, the page cache survives,
+   * and so does every completed write. With it, unsynced changes are kept, lost or torn.
+   *
+   * @throws Error if a process that uses this disk is still alive.
    */
   crash(options: { readonly power: boolean }): void {
     this.#requireDead();
     if (options.power) this.#tree.losePower(this.#device.random);
   }
 
-  /** Another disk is put in, with nothing on it. @throws Error when a process that uses this disk still lives. */
+  /**
+   * Erases everything, as if the disk had been replaced with a new one.
+   *
+   * @throws Error if a process that uses this disk is still alive.
+   */
   wipe(): void {
     this.#requireDead();
     this.#tree.clear();
   }
 
-  /** A copy of all files, such as a program makes that reads them at one moment. */
+  /** Returns a point-in-time copy of all files, as a program would read them. */
   copy(): TreeCopy {
     return this.#tree.copy();
   }
 
-  /** Holds that copy and nothing else. @throws Error when a process that uses this disk still lives. */
+  /**
+   * Replaces the disk's contents with the given copy.
+   *
+   * @throws Error if a process that uses this disk is still alive.
+   */
   replace(copy: TreeCopy): void {
     this.#requireDead();
     this.#tree.replace(copy);
   }
 
-  /** Bytes of all files. */
+  /** The total size of all files, in bytes. */
   get size(): number {
     return this.#tree.size;
   }
 
-  /** The bytes of a file as a program would read them now. @throws ENOENT, EISDIR. */
+  /**
+   * Returns the bytes of a file as a program would read them now.
+   *
+   * @throws ENOENT, EISDIR.
+   */
   inspect(path: string): Uint8Array {
     const content = this.#tree.file(normalizePath(path));
     return content.read(0, content.size);
   }
 
-  /** Flips the bits of `xor` in one byte of a file, as a failing medium does. @throws ENOENT, RangeError. */
+  /**
+   * Flips the bits given by `xor` in one byte of a file, as a failing disk does.
+   *
+   * @throws ENOENT, RangeError.
+   */
   damage(path: string, offset: number, xor: number): void {
     this.#tree.file(normalizePath(path)).damage(offset, xor);
   }
 
   /**
-   * The medium rots in so many durable places, each byte of the files as likely as any other; or in all of them.
+   * Causes bit rot at `places` durable locations, chosen uniformly among the bytes of the selected files.
+   * With `'all'`, every byte is corrupted.
    *
-   * @returns how many places it found to rot.
+   * @returns the number of locations damaged.
    */
   rot(of: (path: string) => boolean, places: number | 'all', random: SimulatedRandom): number {
     const files = this.#tree.durableFiles().filter(([path]) => of(path));
@@ -181,7 +199,7 @@ export class SimulatedDisk {
 
   #requireDead(): void {
     const [living] = this.#processes;
-    if (living !== undefined) throw new Error(`process ${living.name} still lives: kill it first`);
+    if (living !== undefined) throw new Error(`process ${living.name} is still alive: kill it first`);
   }
 
   #lock(process: SimulatedProcess, path: string): DirectoryLock {
@@ -192,7 +210,7 @@ export class SimulatedDisk {
     this.#locks.set(path, process);
     let held = true;
     return {
-      // The system keeps locks in memory: no fault of the disk keeps one from being let go of.
+      // The kernel keeps locks in memory, so an injected disk failure cannot prevent a release.
       release: () =>
         this.#device.submit(process, {
           kinds: [],
@@ -214,11 +232,11 @@ export class SimulatedDisk {
   }
 }
 
-/** A change that was interrupted and could not have happened anyway. */
+/** Applies an interrupted change, and ignores the error if the change would have failed anyway. */
 function ignoringRefusal(change: () => void): void {
   try {
     change();
   } catch {
-    // Refused: the tree is as it was.
+    // The change was invalid, and the tree is unchanged.
   }
 }

@@ -1,24 +1,25 @@
-/** One thing that is going to happen. Opaque to callers: hand it back to `cancel`. */
+/** A scheduled event. Callers should treat it as an opaque handle for `cancel`. */
 export interface ScheduledEvent {
   readonly atUs: number;
-  /** Grows with every insertion: orders the events of one moment. */
+  /** The insertion number, which orders events that have the same time. */
   readonly sequence: number;
-  /** Constant text per kind of event; it enters the digest. */
+  /** A constant text for each kind of event. It is part of the run digest. */
   readonly label: string;
-  /** null once it ran or was cancelled. */
+  /** The function to run. Null once the event has run or been cancelled. */
   callback: (() => void) | null;
 }
 
 /**
- * A binary heap by virtual time, then by insertion, which is a total order: what comes out depends on
- * nothing but what was put in. Cancelled events stay until they come up, or until they are the majority.
+ * A binary heap of events, ordered by virtual time and then by insertion. This is a total order, so the
+ * output depends only on the input. Cancelled events stay in the heap until they reach the top or become the
+ * majority.
  */
 export class EventQueue {
   #heap: ScheduledEvent[] = [];
   #cancelled = 0;
   #lastSequence = 0;
 
-  /** Events waiting, without the cancelled ones. */
+  /** The number of pending events, excluding cancelled ones. */
   get size(): number {
     return this.#heap.length - this.#cancelled;
   }
@@ -31,7 +32,7 @@ export class EventQueue {
     return event;
   }
 
-  /** An event that ran or was cancelled before is a no-op. */
+  /** Cancels an event. Does nothing if the event has already run or been cancelled. */
   cancel(event: ScheduledEvent): void {
     if (event.callback === null) return;
     event.callback = null;
@@ -39,7 +40,7 @@ export class EventQueue {
     if (this.#cancelled > COMPACT_FROM && this.#cancelled * 2 > this.#heap.length) this.#compact();
   }
 
-  /** The next event; null when none waits. */
+  /** Returns the next event without removing it, or null if none is pending. */
   peek(): ScheduledEvent | null {
     for (;;) {
       const first = this.#heap[0];
@@ -50,7 +51,7 @@ export class EventQueue {
     }
   }
 
-  /** Removes the event that `peek` showed and gives its callback, to be run now. */
+  /** Removes the event that `peek` returned, and returns its callback for the caller to run. */
   take(event: ScheduledEvent): () => void {
     const callback = event.callback;
     if (callback === null || this.#heap[0] !== event) throw new Error('take() without peek()');

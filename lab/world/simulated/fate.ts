@@ -1,12 +1,12 @@
 import type { SimulatedRandom } from './random.ts';
 
-/** What became of one unsynced change when the power went. */
+/** The outcome of one unsynced change after a power loss. */
 export type Fate = 'kept' | 'lost' | 'torn';
 
 /**
- * A system writes back what is unsynced whenever it likes and in any order, so every combination of
- * fates is possible. Independent draws would hardly ever show the telling ones in a long list (nothing
- * kept, all kept, cut off cleanly), so the shape is drawn first.
+ * Chooses an outcome for each of `count` unsynced changes. The kernel writes back unsynced data at any time
+ * and in any order, so every combination is possible. Independent choices would rarely produce the
+ * interesting patterns in a long list (all lost, all kept, a clean prefix), so the pattern is chosen first.
  */
 export function drawFates(count: number, random: SimulatedRandom): Fate[] {
   const shape = random.integer(0, 4);

@@ -3,24 +3,27 @@ import { GrowingBytes } from './growing-bytes.ts';
 import type { SimulatedRandom } from './random.ts';
 
 /**
- * The bytes of one file, three ways: as programs see them (the page cache), as they surely are on the
- * medium, and the changes between, in order. Only a sync moves changes to the medium for sure.
+ * The contents of one simulated file: the bytes that programs see (the page cache), the bytes that are
+ * durable on the device, and the ordered list of unsynced changes between the two. Only a sync guarantees
+ * that a change becomes durable.
  */
 export class FileContent {
   readonly #cached = new GrowingBytes();
   readonly #durable = new GrowingBytes();
   #unsynced: NumberedChange[] = [];
   #lastChange = 0;
-  /** A failed sync dropped changes that the cache still shows. */
+  /** Whether a failed sync dropped changes that the page cache still shows. */
   #cacheLies = false;
-  /** What the last sync made durable, `to` exclusive. */
+  /** The byte range that the last sync made durable. */
   #lastSynced: ByteRange = { from: 0, to: 0 };
 
   get size(): number {
     return this.#cached.length;
   }
 
-  /** The number of the latest change; a sync covers those up to the one it was called after. */
+  /**
+   * The number of the latest change. A sync covers the changes up to this number at the time it is called.
+   */
   get lastChange(): number {
     return this.#lastChange;
   }
@@ -29,7 +32,7 @@ export class FileContent {
     return this.#cached.slice(offset, offset + length);
   }
 
-  /** `data` is kept: hand over a copy. */
+  /** Writes to the page cache. `data` is retained, so the caller must pass a copy. */
   write(offset: number, data: Uint8Array): void {
     this.#change({ kind: 'write', offset, data });
   }
@@ -38,7 +41,7 @@ export class FileContent {
     this.#change({ kind: 'resize', length });
   }
 
-  /** Makes durable every change up to this one. */
+  /** Makes every change up to and including `upToChange` durable. */
   sync(upToChange: number): void {
     const later: NumberedChange[] = [];
     let synced: ByteRange | null = null;
@@ -55,8 +58,9 @@ export class FileContent {
   }
 
   /**
-   * A failed sync ("fsyncgate"): each change it covered is durable, or still waits, or was dropped and
-   * marked clean, so that the cache shows it, a later sync succeeds and the medium never gets it.
+   * Simulates a failed sync ("fsyncgate"). Each covered change becomes durable, stays unsynced, or is dropped
+   * and marked clean. A dropped change remains visible in the cache and a later sync succeeds, but the change
+   * never reaches the device.
    */
   failSync(upToChange: number, random: SimulatedRandom): void {
     const left: NumberedChange[] = [];
@@ -69,7 +73,7 @@ export class FileContent {
     this.#unsynced = left;
   }
 
-  /** The cache may be dropped at any time; where it lied, programs now see the truth. */
+  /** Randomly evicts the page cache, so that changes dropped by a failed sync disappear from reads. */
   maybeEvict(random: SimulatedRandom): void {
     if (!this.#cacheLies || !random.chance(500)) return;
     this.#cached.copyFrom(this.#durable);
@@ -77,7 +81,7 @@ export class FileContent {
     this.#cacheLies = false;
   }
 
-  /** Power fails: each unsynced change is kept, lost or torn, and the cache is gone. */
+  /** Simulates a power loss: each unsynced change is kept, lost or torn, and the page cache is discarded. */
   losePower(random: SimulatedRandom): void {
     const fates = drawFates(this.#unsynced.length, random);
     this.#unsynced.forEach(({ change }, i) => {
@@ -89,7 +93,11 @@ export class FileContent {
     this.#cacheLies = false;
   }
 
-  /** Flips bits of one byte, in the cache and on the medium. @throws RangeError beyond the end. */
+  /**
+   * Flips bits of one byte, both in the cache and on the device.
+   *
+   * @throws RangeError if the offset is beyond the end of the file.
+   */
   damage(offset: number, xor: number): void {
     for (const bytes of [this.#cached, this.#durable]) {
       const [byte] = bytes.slice(offset, offset + 1);
@@ -103,11 +111,12 @@ export class FileContent {
   }
 
   /**
-   * The medium changes what lies around a durable byte, and every program that reads it sees so: bits flip, or
-   * a whole sector reads as zeros. A sector of what the last sync made durable does not: that is how an
-   * interrupted write looks, and perhaps nothing else tells of that sync yet (docs/decisions/0005).
+   * Corrupts durable data at `offset`, visibly to every reader: either one bit flips or the entire sector
+   * reads as zeros. A sector covered by the last sync is never zeroed, because that looks like an interrupted
+   * write and there may be no other evidence of that sync yet (docs/decisions/0005).
    *
-   * @returns false when a write that was not synced yet covers the byte: it would change it anyway.
+   * @returns false, without corrupting anything, if an unsynced write covers the byte and would overwrite it
+   *   anyway.
    */
   rot(offset: number, random: SimulatedRandom): boolean {
     const isZeroed = random.chance(300);
@@ -125,7 +134,7 @@ export class FileContent {
     return true;
   }
 
-  /** No byte of it is what it was. @returns how many there are. */
+  /** Inverts every byte of the file, and returns the number of durable bytes. */
   rotAll(): number {
     for (const content of [this.#cached, this.#durable]) {
       content.write(
@@ -147,13 +156,13 @@ type Change = WriteChange | { readonly kind: 'resize'; readonly length: number }
 type WriteChange = { readonly kind: 'write'; readonly offset: number; readonly data: Uint8Array };
 type NumberedChange = { readonly number: number; readonly change: Change };
 
-/** `to` exclusive. */
+/** A byte range. `to` is exclusive. */
 interface ByteRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** The bytes that a change is about. */
+/** Returns the byte range that a change affects. */
 function rangeOf(change: Change): ByteRange {
   if (change.kind === 'resize') return { from: change.length, to: Number.POSITIVE_INFINITY };
   return { from: change.offset, to: change.offset + change.data.length };
@@ -173,7 +182,10 @@ function applyChange(bytes: GrowingBytes, change: Change): void {
   else bytes.resize(change.length);
 }
 
-/** A write torn in one of three ways; a cut is one change of metadata and does not tear. */
+/**
+ * Applies part of a write: a prefix, a random subset of its sectors, or only the new file size. A truncation
+ * is a single metadata update and cannot be torn.
+ */
 function tear(bytes: GrowingBytes, change: Change, random: SimulatedRandom): void {
   if (change.kind === 'resize') return;
   const { offset, data } = change;
@@ -188,7 +200,7 @@ function tear(bytes: GrowingBytes, change: Change, random: SimulatedRandom): voi
       from = to;
     }
   } else if (offset + data.length > bytes.length) {
-    // The new size reached the medium and the data did not.
+    // The new size reached the device, but the data did not.
     bytes.resize(offset + data.length);
   }
 }
@@ -196,8 +208,8 @@ function tear(bytes: GrowingBytes, change: Change, random: SimulatedRandom): voi
 const SECTOR_BYTES = 512;
 
 /**
- * How much there is of a write that was cut short. A file may end at any byte, but within it a sector is written whole or
- * not at all.
+ * Returns how many bytes of an interrupted write are applied. A file can end at any byte, but inside the file
+ * a sector is written completely or not at all.
  */
 export function wholeSectors(
   { offset, length }: { readonly offset: number; readonly length: number },

@@ -4,15 +4,19 @@ import { FileContent } from './file-content.ts';
 import type { SimulatedRandom } from './random.ts';
 
 /**
- * Folders and names, apart from what files hold. Programs see every change at once; on the medium a
- * change of names is sure only after a sync of the folder it happened in.
+ * The directory tree of a simulated disk, without the file contents. Programs see every change immediately,
+ * but a change becomes durable only when its directory is synced.
  */
 export class FileTree {
   #root = new Folder();
   #unsynced: NameChange[] = [];
   #lastNumber = 0;
 
-  /** @throws ENOENT, ENOTDIR, EISDIR. */
+  /**
+   * Returns the file at this path.
+   *
+   * @throws ENOENT, ENOTDIR, EISDIR.
+   */
   file(path: string): FileContent {
     const node = this.#find(path);
     if (node instanceof Folder) throw deviceError('EISDIR', `open '${path}'`);
@@ -30,7 +34,11 @@ export class FileTree {
     return name === '' || folder.names.has(name);
   }
 
-  /** @throws EEXIST when the name is taken. */
+  /**
+   * Creates an empty file.
+   *
+   * @throws EEXIST if the path exists.
+   */
   create(path: string): FileContent {
     const { folder, name } = this.#place(path);
     if (name === '' || folder.names.has(name)) throw deviceError('EEXIST', `open '${path}'`);
@@ -39,12 +47,16 @@ export class FileTree {
     return content;
   }
 
-  /** Sorted by code unit. */
+  /** Returns the names in a directory, sorted by code unit. */
   list(path: string): string[] {
     return [...this.folder(path).names.keys()].sort();
   }
 
-  /** With missing parents. @throws ENOTDIR when a file is in the way. */
+  /**
+   * Creates a directory and any missing parents.
+   *
+   * @throws ENOTDIR if a path component is a file.
+   */
   makeFolder(path: string): void {
     let folder = this.#root;
     for (const name of segments(path)) {
@@ -56,7 +68,11 @@ export class FileTree {
     }
   }
 
-  /** One change, whole or not at all, also over a crash. @throws ENOENT, EISDIR, ENOTDIR, ENOTEMPTY, EINVAL. */
+  /**
+   * Renames a file or directory atomically, even across a crash.
+   *
+   * @throws ENOENT, EISDIR, ENOTDIR, ENOTEMPTY, EINVAL.
+   */
   rename(from: string, to: string): void {
     const source = this.#place(from);
     const node = this.#find(from);
@@ -84,7 +100,11 @@ export class FileTree {
     this.#change([{ folder, name, node: null }]);
   }
 
-  /** @throws ENOENT, ENOTDIR, ENOTEMPTY, EBUSY for the root. */
+  /**
+   * Removes an empty directory.
+   *
+   * @throws ENOENT, ENOTDIR, ENOTEMPTY, or EBUSY for the root.
+   */
   removeFolder(path: string): void {
     const { folder, name } = this.#place(path);
     const there = this.folder(path);
@@ -93,12 +113,18 @@ export class FileTree {
     this.#change([{ folder, name, node: null }]);
   }
 
-  /** The number of the latest change of names; a sync covers those up to the one it was called after. */
+  /**
+   * The number of the latest directory change. A sync covers the changes up to this number at the time it is
+   * called.
+   */
   get lastChange(): number {
     return this.#lastNumber;
   }
 
-  /** A rename between folders is durable once the folder of its new name is synced. */
+  /**
+   * Makes a directory's changes durable. A rename between directories becomes durable when the target
+   * directory is synced.
+   */
   sync(folder: Folder, upToChange: number): void {
     const left: NameChange[] = [];
     for (const change of this.#unsynced) {
@@ -108,13 +134,15 @@ export class FileTree {
     this.#unsynced = left;
   }
 
-  /** Nothing is left, as on a new disk. */
+  /** Removes everything, leaving an empty disk. */
   clear(): void {
     this.#root = new Folder();
     this.#unsynced = [];
   }
 
-  /** What programs see now, folders before what is in them. */
+  /**
+   * Returns a copy of the tree as programs see it now. Each directory is listed before its subdirectories.
+   */
   copy(): TreeCopy {
     const folders: string[] = [];
     const files: [string, Uint8Array][] = [];
@@ -131,7 +159,7 @@ export class FileTree {
     return { folders, files };
   }
 
-  /** In place of what there was, and durable. */
+  /** Replaces the entire tree with the given copy, durably. */
   replace({ folders, files }: TreeCopy): void {
     this.clear();
     for (const path of folders) this.makeFolder(path);
@@ -144,7 +172,7 @@ export class FileTree {
     this.#unsynced = [];
   }
 
-  /** Files with a name that no power cut takes away, by path. */
+  /** Returns the files whose names would survive a power loss, sorted by path. */
   durableFiles(): [path: string, content: FileContent][] {
     const files: [string, FileContent][] = [];
     const walk = (folder: Folder, path: string): void => {
@@ -159,12 +187,15 @@ export class FileTree {
     return files;
   }
 
-  /** Bytes of all files. */
+  /** The total size of all files, in bytes. */
   get size(): number {
     return this.#root.size;
   }
 
-  /** Unsynced changes of names are kept or undone, and every file loses its own. */
+  /**
+   * Simulates a power loss: each unsynced directory change is kept or undone, and so are each file's unsynced
+   * writes.
+   */
   losePower(random: SimulatedRandom): void {
     const fates = drawFates(this.#unsynced.length, random);
     this.#unsynced.forEach((change, i) => {
@@ -200,12 +231,12 @@ export class FileTree {
 }
 
 export class Folder {
-  /** As programs see it. */
+  /** The directory's entries as programs see them. */
   readonly names = new Map<string, FileContent | Folder>();
-  /** As it surely is on the medium. */
+  /** The directory's entries that are durable on the device. */
   readonly durable = new Map<string, FileContent | Folder>();
 
-  /** Bytes of the files in it, as programs see them. */
+  /** The total size of the files under this directory, as programs see them. */
   get size(): number {
     let bytes = 0;
     for (const node of this.names.values()) bytes += node.size;
@@ -214,7 +245,7 @@ export class Folder {
 
   losePower(random: SimulatedRandom): void {
     this.names.clear();
-    // In order of names: the order in a Map tells of history that the medium does not keep.
+    // Sort the names, because a Map's insertion order reflects history that a real disk does not keep.
     for (const name of [...this.durable.keys()].sort()) {
       const node = this.durable.get(name);
       if (node === undefined) continue;
@@ -224,7 +255,7 @@ export class Folder {
   }
 }
 
-/** All that a disk held at one moment. */
+/** A point-in-time copy of a disk's directories and files. */
 export interface TreeCopy {
   readonly folders: readonly string[];
   readonly files: readonly (readonly [path: string, bytes: Uint8Array])[];
@@ -232,14 +263,14 @@ export interface TreeCopy {
 
 interface NameChange {
   readonly number: number;
-  /** The first one names the folder whose sync makes the change durable. */
+  /** The steps of the change. Syncing the directory of the first step makes the entire change durable. */
   readonly steps: readonly NameStep[];
 }
 
 interface NameStep {
   readonly folder: Folder;
   readonly name: string;
-  /** null: the name goes. */
+  /** The new target of the name, or null to remove the name. */
   readonly node: FileContent | Folder | null;
 }
 
@@ -250,12 +281,15 @@ function applySteps(change: NameChange, view: 'names' | 'durable'): void {
   }
 }
 
-/** The normal form of a path; relative ones begin at the root. */
+/** Returns the canonical absolute form of a path. Relative paths start at the root. */
 export function normalizePath(path: string): string {
   return NORMAL.test(path) ? path : `/${segments(path).join('/')}`;
 }
 
-/** Names that no dot begins, between single slashes: nearly every path. */
+/**
+ * Matches paths that are certainly canonical, which nearly all are: single slashes, and no name that starts
+ * with a dot.
+ */
 const NORMAL = /^(?:\/[^/.][^/]*)+$/;
 
 function segments(path: string): string[] {

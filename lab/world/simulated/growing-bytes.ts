@@ -1,4 +1,4 @@
-/** A byte array that grows. What lies between its end and a write beyond it reads as zeros, as in a file. */
+/** A growable byte array. As in a file, a write beyond the end fills the gap with zeros. */
 export class GrowingBytes {
   #bytes = new Uint8Array(256);
   #length = 0;
@@ -14,14 +14,14 @@ export class GrowingBytes {
     if (end > this.#length) this.#length = end;
   }
 
-  /** Cuts, or extends with zeros. */
+  /** Truncates the array, or extends it with zeros. */
   resize(length: number): void {
     this.#reserve(length);
     if (length < this.#length) this.#bytes.fill(0, length, this.#length);
     this.#length = length;
   }
 
-  /** A copy of what lies there; shorter at the end. */
+  /** Returns a copy of a range, which is shorter if the range extends past the end. */
   slice(from: number, to: number): Uint8Array {
     return this.#bytes.slice(Math.min(from, this.#length), Math.min(to, this.#length));
   }

@@ -6,7 +6,10 @@ import { settledConfiguration } from '../operate.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import type { SimulatedMachine } from './machine.ts';
 
-/** A further group on the machines of a cluster. What befalls those befalls its replicas. */
+/**
+ * An additional Raft group on the machines of a cluster. A fault on a machine affects this group's replica
+ * there too.
+ */
 export class HostedGroup<Command, Result, Query, Answer> extends GroupView implements JudgedReplicas {
   readonly name: GroupId;
   readonly machineIds: readonly NodeId[];
@@ -44,7 +47,7 @@ export class HostedGroup<Command, Result, Query, Answer> extends GroupView imple
     return this.#cluster.connects(one, other);
   }
 
-  /** Its replica there. */
+  /** Returns a view of the machine that exposes this group's replica. */
   machine(id: NodeId): Pick<SimulatedMachine<Command, Result, Query, Answer>, 'node' | 'call'> {
     const machine = this.#cluster.machine(id);
     return { node: machine.nodeOf(this.name), call: (make) => machine.call(make, this.name) };

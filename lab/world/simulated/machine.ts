@@ -34,47 +34,49 @@ import { simulatedWork } from './work.ts';
 export interface MachineOptions<Command, Result, Query, Answer> extends MachineHooks {
   readonly simulation: Simulation;
   readonly network: SimulatedNetwork;
-  /** Of the replica. */
+  /** The id of the replica. */
   readonly id: NodeId;
-  /** Of the machine, which is also its address. Default: the replica's id. */
+  /** The name of the machine, which is also its address. Default: the replica's id. */
   readonly name?: NodeId;
   readonly cluster: ClusterSpec;
   readonly disk: DiskSpec;
-  /** A fresh state machine, for each start of the process. */
+  /** Creates a new state machine for each start of the process. */
   readonly stateMachine: (replica: NodeId) => StateMachine<Command, Result, Query, Answer>;
-  /** Default: the node's own. */
+  /** The command codec. Default: the node's default codec. */
   readonly codec?: CommandCodec<Command> | undefined;
-  /** Further groups that have a replica here. With any of them each process is a host. */
+  /**
+   * Additional groups that have a replica on this machine. If there are any, each process runs a `RaftHost`.
+   */
   readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[] | undefined;
-  /** Whether it takes clients that are no members. */
+  /** Whether the replica accepts connections from external clients. */
   readonly servesClients?: boolean;
-  /** A replica refused to open. Default: the simulation fails. */
+  /** Called when a replica fails to open. Default: the simulation fails. */
   readonly refused?: (error: unknown) => void;
 }
 
-/** One more log with a replica on each machine. */
+/** An additional Raft group with a replica on every machine. */
 export interface GroupOnMachines<Command, Result, Query, Answer> {
   readonly name: GroupId;
-  /** A fresh state machine, for each time that its replica there is opened. */
+  /** Creates a new state machine each time the group's replica on a machine is opened. */
   readonly stateMachine: (machine: NodeId) => StateMachine<Command, Result, Query, Answer>;
   readonly observe: (machine: NodeId, observation: Observation) => void;
 }
 
-/** All that the disk of a machine held at one moment. */
+/** A point-in-time copy of a machine's disk. */
 export interface DiskCopy {
   readonly files: TreeCopy;
   readonly databases: DatabasesCopy;
 }
 
-/** After these, what a replica said of its log before may not be so. */
+/** Observations after which a replica's earlier status may no longer describe its log. */
 const ENDS_BOOT: ReadonlySet<Observation['kind']> = new Set(['write-failed', 'opened', 'stopped']);
 
 const DIRECTORY = '/data';
-/** What begins like this was put aside. */
+/** The path prefix of quarantined storage. */
 const ASIDE = `${DIRECTORY}/damaged-`;
 /**
- * One machine of a simulated cluster: its clock and its disk outlive the processes that run the replica
- * there, one after another. The replica is the production RaftNode on the production storage.
+ * One machine of a simulated cluster. Its clock and disk outlive the successive processes that run its
+ * replica. The replica is the production `RaftNode` on the production storage.
  */
 export class SimulatedMachine<Command, Result, Query, Answer> implements Machine {
   readonly id: NodeId;
@@ -91,13 +93,16 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   #starts = 0;
   #rots = 0;
   #moves = 0;
-  /** In microseconds; null: none has died yet. */
+  /** When the last process died, in microseconds. Null if none has died yet. */
   #lastDiedAtUs: number | null = null;
   #giveFlags: () => EntryFlags;
   #flags: EntryFlags | null = null;
-  /** Callers who lose their connection when the process dies. */
+  /** The reject functions of pending calls, which fail if the process dies. */
   readonly #calls = new Set<(error: Error) => void>();
-  /** The incarnation of each replica whose log has begun and is whole: it stays so as long as its storage is open. */
+  /**
+   * Caches the incarnation of each group's replica once its log is non-empty and undamaged. An entry stays
+   * valid while the storage remains open.
+   */
   readonly #wholeBoots = new Map<GroupId, Incarnation>();
 
   constructor(options: MachineOptions<Command, Result, Query, Answer>) {
@@ -125,7 +130,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     this.#databases = new SimulatedDatabases(this.device, this.#disk);
   }
 
-  /** null while the process is down, or its storage is being opened. */
+  /** The running replica. Null while the process is down or its storage is being opened. */
   get node(): RaftNode<Command, Result, Query, Answer> | null {
     return this.nodeOf(firstGroup);
   }
@@ -138,7 +143,10 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     return this.#process?.state === 'running';
   }
 
-  /** The incarnation that runs here, if no fault is at work on the machine, and its log has begun and is whole; else null. */
+  /**
+   * The incarnation of the running replica, if no fault is active on the machine and the replica's log is
+   * non-empty and undamaged. Null otherwise.
+   */
   get soundIncarnation(): string | null {
     return this.soundIncarnationIn(firstGroup);
   }
@@ -167,7 +175,10 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     return this.#process?.alive === true || (this.#lastDiedAtUs !== null && this.#lastDiedAtUs >= atUs);
   }
 
-  /** Starts the process; a no-op while it lives. A replica that refuses to open without a fault fails the simulation. */
+  /**
+   * Starts the process, unless it is already alive. If the replica fails to open and no fault explains that,
+   * the simulation fails.
+   */
   start(): void {
     if (this.#process?.alive === true) return;
     const { simulation } = this.#options;
@@ -179,7 +190,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
       shared: this.#sharedOptions(process),
       groups: this.#groupOptions(process),
       failed: (error) => {
-        // Of several groups others may have told it before.
+        // With several groups, another group may already have reported the failure and ended this process.
         if (this.#process !== process) return;
         if (this.#struck > struckBefore) this.#options.kept();
         else if (this.#options.refused) this.#options.refused(error);
@@ -188,18 +199,18 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     });
   }
 
-  /** How often a fault got in the way of a program here. */
+  /** How many times a fault has failed an operation or caused bit rot on this machine. */
   get #struck(): number {
     return this.device.failedOperations + this.troubles.thrown + this.#rots;
   }
 
-  /** How its replica gets into a cluster from the next start on, as it is said then. */
+  /** Sets how the replica bootstraps or joins from its next start on. `flags` is evaluated at that start. */
   enterBy(flags: () => EntryFlags): void {
     this.#giveFlags = flags;
     this.#flags = null;
   }
 
-  /** From the next start on it listens at another address. */
+  /** Makes the replica listen on a new address from its next start on. */
   move(): void {
     this.#moves += 1;
   }
@@ -212,13 +223,13 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     await this.#program?.close();
   }
 
-  /** To see its process end; null while that is down. */
+  /** Creates a watcher for the process's graceful exit. Returns null if the process is down. */
   closing(withinMs: number, ended: (lingers: string | null) => void): Closing | null {
     const process = this.#process;
     return process === null ? null : new Closing({ process, clock: this.clock }, withinMs, ended);
   }
 
-  /** A no-op while the process is down. */
+  /** Kills the process, optionally with a power loss. Does nothing if the process is down. */
   crash(options: { readonly power: boolean }): void {
     const process = this.#process;
     if (process?.alive !== true) return;
@@ -235,24 +246,35 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     this.#calls.clear();
   }
 
-  /** Empties the disk. @throws Error while the process lives. */
+  /**
+   * Erases the disk.
+   *
+   * @throws Error if the process is alive.
+   */
   wipeDisk(): void {
     this.#disk.wipe();
     this.#databases.wipe();
   }
 
-  /** As a program would copy the directory, at one moment, while the replica runs on. */
+  /** Takes a point-in-time copy of the data directory while the replica keeps running. */
   copyDisk(): DiskCopy {
     return { files: this.#disk.copy(), databases: this.#databases.copy() };
   }
 
-  /** The disk holds that copy and nothing else. @throws Error while the process lives. */
+  /**
+   * Replaces the disk's contents with the given copy.
+   *
+   * @throws Error if the process is alive.
+   */
   replaceDisk({ files, databases }: DiskCopy): void {
     this.#disk.replace(files);
     this.#databases.replace(databases);
   }
 
-  /** Durable places of these files rot, but not of what was put aside. @returns how many: none where nothing is durable. */
+  /**
+   * Causes bit rot in the durable data of the given files, excluding quarantined ones. Returns the number of
+   * locations damaged, which is 0 if nothing is durable.
+   */
   rotDisk(what: RottenFiles, places: number | 'all'): number {
     this.#rots += 1;
     if (what === 'blocks' && this.#options.cluster.backend === 'level') {
@@ -262,12 +284,15 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     return this.#disk.rot(isOne, places, this.#rotRandom);
   }
 
-  /** Bytes on the disk. */
+  /** The number of bytes stored on the disk. */
   get diskBytes(): number {
     return this.#disk.size + this.#databases.size;
   }
 
-  /** Until the returned function is called, unless something else holds the process too. One that is down feels nothing. */
+  /**
+   * Pauses the process until the returned function is called and no other pause is active. Does nothing if
+   * the process is down.
+   */
   pause(): () => void {
     return this.#process?.holdStill() ?? (() => {});
   }
@@ -314,8 +339,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   /**
-   * A client's call over a connection to this machine: refused while the process is down, held up while
-   * it is paused, broken when it dies. null: refused, and nothing was done.
+   * Makes a client call over a connection to this machine. The call is delayed while the process is paused,
+   * and fails if the process dies. Returns null if the replica is down, in which case the call had no effect.
    */
   call<T>(
     make: (node: RaftNode<Command, Result, Query, Answer>) => Promise<T>,
@@ -334,7 +359,12 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     });
   }
 
-  /** @param founder - who of them founds the group: the others wait for it. */
+  /**
+   * Returns a group's `bootstrap` or `join` option.
+   *
+   * @param bootstrapPosition - The position of the member that bootstraps the group. The other members wait
+   *   for it.
+   */
   #entry(founder: number): Pick<GroupOptions<Command, Result, Query, Answer>, 'bootstrap' | 'join'> {
     this.#flags ??= this.#giveFlags();
     const at = (id: NodeId): { id: NodeId; address: string } => ({
@@ -369,7 +399,10 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     };
   }
 
-  /** Each further group is founded by the next member, so that they have different leaders. */
+  /**
+   * Returns the options for each group. Successive groups are bootstrapped by successive members, which
+   * spreads the leaders across machines.
+   */
   #groupOptions(
     process: SimulatedProcess,
   ): ReadonlyMap<GroupId, () => GroupOptions<Command, Result, Query, Answer>> {

@@ -8,32 +8,35 @@ import type { SimulatedProcess } from './process.ts';
 import { checkRange, type RangeUs, type SimulatedRandom } from './random.ts';
 import type { Simulation } from './simulation.ts';
 
-/** How messages become bytes and back. `decode` throws when the bytes are no envelope. */
+/** Converts messages to bytes and back. `decode` throws if the bytes are not a valid envelope. */
 export interface EnvelopeCodec {
   encode(envelope: Envelope): Uint8Array;
   decode(bytes: Uint8Array): Envelope;
 }
 
-/** How one direction between two replicas behaves. */
+/** The behaviour of one direction of a link between two replicas. */
 export interface LinkQuality {
-  /** Drawn for each message alone, so a wide range reorders. */
+  /** The latency is sampled separately for each message, so a wide range reorders messages. */
   readonly latency: RangeUs;
-  /** Integers 0..1000. */
+  /** The loss probability per thousand. This and `duplicatePerMille` are integers from 0 to 1000. */
   readonly lossPerMille: number;
   readonly duplicatePerMille: number;
-  /** What waits for its turn comes later, and what waits too long is dropped. undefined or null: no bound. */
+  /**
+   * The bandwidth limit. Frames queue behind each other, and are dropped when the queue is full. Null or
+   * undefined means no limit.
+   */
   readonly bytesPerSecond?: number | null;
 }
 
-/** One direction between two machines. */
+/** One direction of the link between two machines. */
 export interface Link {
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
-/** Where a frame comes from, and where it is to arrive. */
+/** The source machine and destination address of a frame. */
 export interface Route {
-  /** The machine that sends. */
+  /** The sending machine. */
   readonly from: NodeId;
   readonly address: string;
 }
@@ -43,24 +46,24 @@ export interface NetworkStats {
   readonly delivered: number;
   readonly lost: number;
   readonly duplicated: number;
-  /** Sent over, or under way on, a link that was cut. */
+  /** Frames dropped because the link was partitioned when they were sent or while they were in flight. */
   readonly cut: number;
-  /** Nobody alive listened at the address. */
+  /** Frames dropped because no live process was listening at the address. */
   readonly unanswered: number;
 }
 
-/** Where messages to one address arrive. */
+/** The receiver of the messages sent to one address. */
 export interface Endpoint {
-  /** What faults call the machine it is on, whatever its address. */
+  /** The name of the endpoint's machine, by which faults refer to it regardless of its address. */
   readonly machine: NodeId;
-  /** Who it is at present; null: nobody yet. */
+  /** The current identity of the endpoint, or null if it has none yet. */
   readonly identity: TransportIdentity | null;
-  /** False once closed, or when its process died. */
+  /** False once the endpoint is closed or its process has died. */
   readonly listening: boolean;
-  /** Whether it tries to reach somebody of this id there. */
+  /** Whether this endpoint is trying to reach a peer with this id at this address. */
   looksFor(id: NodeId, address: string): boolean;
   arrive(frame: Uint8Array): void;
-  /** Where connections of clients lead that are no members. Left out: nobody there takes any. */
+  /** Accepts connections from external clients. If omitted, the endpoint accepts none. */
   readonly server?: {
     readonly process: SimulatedProcess;
     reachedBy(group: GroupId): Reached;
@@ -68,10 +71,10 @@ export interface Endpoint {
 }
 
 /**
- * All links between replicas. A frame is bytes: what a message refers to in the sender's memory never
- * reaches the receiver. Any text is an address; faults are on the links between machines, and an address at
- * which nobody ever listened is a machine of that name. Messages under way outlive their sender, and reach
- * whoever listens at the address when they arrive.
+ * The simulated links between all replicas. Frames are bytes, so the receiver shares no memory with the
+ * sender. Any string is a valid address. Faults apply to links between machines, and an address that has
+ * never had a listener is treated as a machine of that name. Messages in flight outlive their sender, and go
+ * to the process that is listening at the address when they arrive.
  */
 export class SimulatedNetwork {
   readonly simulation: Simulation;
@@ -79,15 +82,15 @@ export class SimulatedNetwork {
   readonly #random: SimulatedRandom;
   readonly #quality: LinkQuality;
   readonly #endpoints = new Map<string, Endpoint>();
-  /** By sender, then by receiver. */
+  /** The state of each link, by sender and then by receiver. */
   readonly #links = new Map<NodeId, Map<NodeId, LinkState>>();
   readonly #stats = { sent: 0, delivered: 0, lost: 0, duplicated: 0, cut: 0, unanswered: 0 };
 
-  /** @throws RangeError when a quality is out of bounds. */
+  /** @throws RangeError if a link setting is out of range. */
   constructor(options: {
     readonly simulation: Simulation;
     readonly random: SimulatedRandom;
-    /** The production wire codec by default. */
+    /** Default: the production wire codec. */
     readonly codec?: EnvelopeCodec;
     readonly quality: LinkQuality;
   }) {
@@ -97,7 +100,10 @@ export class SimulatedNetwork {
     this.#quality = checkQuality(options.quality);
   }
 
-  /** Nothing passes on these links, what is under way included, until the returned function is called. */
+  /**
+   * Partitions these links until the returned function is called. Messages already in flight on them are
+   * dropped too.
+   */
   cut(links: readonly Link[]): () => void {
     const states = links.map((link) => this.#link(link));
     for (const state of states) state.cuts += 1;
@@ -106,7 +112,10 @@ export class SimulatedNetwork {
     });
   }
 
-  /** The links are cut and whole by turns, for as long as is drawn each time, until the returned function is called. */
+  /**
+   * Alternately partitions and heals the links, for a random duration each time, until the returned function
+   * is called.
+   */
   flap(links: readonly Link[], turnUs: RangeUs): () => void {
     const states = links.map((link) => this.#link(link));
     for (const state of states) state.flaps += 1;
@@ -130,9 +139,10 @@ export class SimulatedNetwork {
   }
 
   /**
-   * These links behave otherwise until the returned function is called; what is not given stays. Of
-   * several overrides on one link the latest counts.
-   * @throws RangeError when a quality is out of bounds.
+   * Overrides the given settings of these links until the returned function is called. Other settings are
+   * unchanged. If overrides overlap, the latest wins.
+   *
+   * @throws RangeError if a link setting is out of range.
    */
   override(links: readonly Link[], quality: Partial<LinkQuality>): () => void {
     const change: Override = { quality };
@@ -157,7 +167,7 @@ export class SimulatedNetwork {
     return this.#link(link).cuts > 0;
   }
 
-  /** Whether messages pass in time, and nearly all of them. */
+  /** Whether the link delivers nearly all messages, within the given latency. */
   isSound(link: Link, latencyMaxUs: number): boolean {
     const { cuts, flaps, quality } = this.#link(link);
     const { latency, lossPerMille, bytesPerSecond = null } = quality;
@@ -174,15 +184,19 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Who would answer there. That takes a connection, which needs both ways: nobody is found at another of its addresses
-   * whom a partition keeps apart, since faults are on the links between machines, whatever their addresses.
+   * Returns the identity that would answer a connection to this address, or null if none would. A connection
+   * needs both directions. Faults apply to machines, so a partitioned peer cannot be reached at any of its
+   * addresses.
    */
   answersAt({ from, address }: Route): TransportIdentity | null {
     const endpoint = this.#endpoints.get(address);
     return endpoint !== undefined && this.#connects(from, endpoint) ? endpoint.identity : null;
   }
 
-  /** Who looks for somebody of this id at the address, and has found the machine there. */
+  /**
+   * Returns the identities of the endpoints that are dialling this id at this address and can connect to its
+   * machine.
+   */
   callersOf(id: NodeId, { from, address }: Route): TransportIdentity[] {
     const callers = [...this.#endpoints.values()].filter(
       (endpoint) => endpoint.looksFor(id, address) && this.#connects(from, endpoint),
@@ -190,12 +204,12 @@ export class SimulatedNetwork {
     return callers.flatMap(({ identity }) => identity ?? []);
   }
 
-  /** Replaces whoever was there. */
+  /** Registers an endpoint at an address, replacing any previous one. */
   listen(address: string, endpoint: Endpoint): void {
     this.#endpoints.set(address, endpoint);
   }
 
-  /** Sends one frame. The bytes must not change any more. */
+  /** Sends one frame. The caller must not modify the bytes afterwards. */
   transmit({ from, address }: Route, frame: Uint8Array, lane: Lane = 'data'): void {
     const state = this.#link({ from, to: this.#endpoints.get(address)?.machine ?? address });
     this.#stats.sent += 1;
@@ -214,7 +228,7 @@ export class SimulatedNetwork {
     }
   }
 
-  /** How long a piece of a connection is under way, drawn anew; null: it does not arrive. */
+  /** Samples the transit time of one segment of a stream. Returns null if the segment is lost. */
   flightUs(link: Link, bytes: number): number | null {
     const state = this.#link(link);
     const isLost = this.#random.chance(state.quality.lossPerMille);
@@ -223,7 +237,10 @@ export class SimulatedNetwork {
     return leavesUs === null ? null : leavesUs + latencyUs;
   }
 
-  /** How long it takes until all of a frame has left, behind what left before; null: too much waits already. */
+  /**
+   * Queues a frame behind earlier frames, and returns the time until it has been sent completely. Returns
+   * null if the queue is full.
+   */
   #queue(state: LinkState, bytes: number, lane: Lane): number | null {
     const bytesPerSecond = state.quality.bytesPerSecond ?? null;
     if (bytesPerSecond === null) return 0;
@@ -283,9 +300,9 @@ export class SimulatedNetwork {
   }
 }
 
-/** Above it a cluster owes nobody anything. */
+/** Above this loss rate a link is unhealthy, and the cluster is not required to serve clients over it. */
 const LOSS_PER_MILLE_MAX = 100;
-/** As the TCP transport's `queueBytesMax`. */
+/** The size limit of a link's send queue, equal to the TCP transport's `queueBytesMax`. */
 const QUEUE_BYTES_MAX = 16 * 1024 * 1024;
 
 const wireCodec: EnvelopeCodec = {
@@ -295,13 +312,16 @@ const wireCodec: EnvelopeCodec = {
 
 interface LinkState {
   readonly label: string;
-  /** Cuts in force; overlapping faults each hold their own. */
+  /** The number of active partitions of this link. Each overlapping fault counts once. */
   cuts: number;
-  /** Faults that cut it and let it be by turns. */
+  /** The number of active faults that make this link flap. */
   flaps: number;
   overrides: Override[];
   quality: LinkQuality;
-  /** When the last frame has left, on each of the two connections. */
+  /**
+   * For each lane (the data and the priority connection), the time at which its last queued frame has been
+   * sent.
+   */
   readonly freeAtUs: Record<Lane, number>;
 }
 
@@ -322,7 +342,9 @@ function checkQuality(quality: LinkQuality): LinkQuality {
   checkRange(quality.latency, "a link's latency");
   for (const perMille of [quality.lossPerMille, quality.duplicatePerMille]) {
     if (!Number.isSafeInteger(perMille) || perMille < 0 || perMille > 1000) {
-      throw new RangeError(`a link's probabilities are whole per mille, 0 to 1000, got ${perMille}`);
+      throw new RangeError(
+        `a link's probabilities must be integers from 0 to 1000 (per mille), got ${perMille}`,
+      );
     }
   }
   return quality;

@@ -1,12 +1,12 @@
 /**
- * A format that only shortens runs of equal bytes, in the place of real compression: the same bytes on every version of
- * Node, and it refuses damage and data of another length as the real ones do.
+ * A run-length encoding that replaces real compression in simulations. It produces the same bytes on every
+ * version of Node, and like the real formats it rejects corrupt data and data of the wrong length.
  */
 
-/** One for each format that it stands for. */
+/** A magic number for each compression format that this encoding replaces. */
 export const magics = { gzip: 0x6b7a6970, zstd: 0x6b7a7374 } as const;
 
-/** Magic, length of the data, checksum of the data packed, then that. */
+/** Encodes data as: magic number, original length, checksum of the packed bytes, packed bytes. */
 export function frame(data: Uint8Array, magic: number): Uint8Array {
   const packed = pack(data);
   const framed = new Uint8Array(HEADER_BYTES + packed.length);
@@ -18,7 +18,10 @@ export function frame(data: Uint8Array, magic: number): Uint8Array {
   return framed;
 }
 
-/** Magic and length are known to the caller, so no checksum has to cover them. */
+/**
+ * Decodes a frame. The checksum need not cover the magic number and the length, because the caller supplies
+ * both.
+ */
 export function unframe(framed: Uint8Array, magic: number, length: number): Uint8Array {
   const view = new DataView(framed.buffer, framed.byteOffset, framed.byteLength);
   if (framed.length < HEADER_BYTES || view.getUint32(0) !== magic) {
@@ -42,9 +45,13 @@ function fnv1a(data: Uint8Array): number {
   return hash >>> 0;
 }
 
-/** Each step is a length, that many bytes as they are, and how often the byte after them comes. */
+/**
+ * Encodes data as a sequence of steps. Each step is a literal count, that many literal bytes, a run length,
+ * and the byte to repeat.
+ */
 function pack(data: Uint8Array): Uint8Array {
-  // Enough: a step that is not full is the last one, or has a run that saves as much as the step costs.
+  // This is an upper bound: a step that is not full is either the last one or has a run that saves at least
+  // the step's overhead.
   const packed = new Uint8Array(data.length + STEP_COST * Math.ceil((data.length + 1) / STEP_MAX));
   let filled = 0;
   for (let at = 0; at < data.length; ) {
@@ -77,7 +84,7 @@ function unpack(packed: Uint8Array, length: number): Uint8Array {
   return data;
 }
 
-/** How often the byte at this place comes in a row, as far as it is counted. */
+/** Returns how many times the byte at `at` repeats consecutively, up to `STEP_MAX`. */
 function runLength(data: Uint8Array, at: number): number {
   let end = at + 1;
   while (end < data.length && end - at < STEP_MAX && data[end] === data[at]) end += 1;
@@ -85,8 +92,8 @@ function runLength(data: Uint8Array, at: number): number {
 }
 
 const STEP_MAX = 255;
-/** What a step takes besides the bytes as they are. */
+/** The overhead of one step, in bytes. */
 const STEP_COST = 3;
-/** A shorter run costs as much as it saves. */
+/** The shortest run that is worth encoding. A shorter run costs as much as it saves. */
 const RUN_MIN = 4;
 const HEADER_BYTES = 12;

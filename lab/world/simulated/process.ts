@@ -2,12 +2,16 @@ import { Holds } from '../holds.ts';
 import type { ScheduledEvent } from './event-queue.ts';
 import type { Simulation } from './simulation.ts';
 
-/** `timer` runs before `input` when a pause ends, as libuv runs timers before it polls. */
+/**
+ * The kind of a callback. When a pause ends, `timer` callbacks run before `input` callbacks, as libuv runs
+ * timers before it polls.
+ */
 export type DeliveryKind = 'timer' | 'input';
 
 /**
- * One run of one program. Every door belongs to a process and calls back only through it, so killing it
- * leaves its code hanging on promises that never settle, and pausing it holds everything back.
+ * One simulated process. Every platform interface belongs to a process and calls back only through it.
+ * Killing the process therefore leaves its code waiting on promises that never settle, and pausing it delays
+ * every callback.
  */
 export class SimulatedProcess {
   readonly simulation: Simulation;
@@ -28,32 +32,40 @@ export class SimulatedProcess {
     return this.#state;
   }
 
-  /** Running or paused. */
+  /** Whether the process is running or paused. */
   get alive(): boolean {
     return this.#state !== 'dead';
   }
 
   /**
-   * Hands something to the code of this process now; later when it is paused, never when it is
-   * dead. The label is that of the event in which a held one arrives at last.
+   * Runs a callback in this process: immediately if the process is running, on resume if it is paused, and
+   * never if it is dead. `label` names the event that runs a delayed callback.
    */
   deliver(label: string, kind: DeliveryKind, callback: () => void): void {
     if (this.#state === 'running') callback();
     else if (this.#state === 'paused') this.#held.push({ label, kind, callback });
   }
 
-  /** As `deliver`, `delayUs` from now. */
+  /** Like `deliver`, but after `delayUs`. */
   schedule(delayUs: number, label: string, kind: DeliveryKind, callback: () => void): ScheduledEvent {
     return this.simulation.schedule(delayUs, label, () => this.deliver(label, kind, callback));
   }
 
-  /** Runs when this process dies, in order of registration, told whether its machine lost its power. @throws Error when it is dead already. */
+  /**
+   * Registers a callback for the death of this process. Callbacks run in registration order, and receive
+   * whether the machine lost power.
+   *
+   * @throws Error if the process is already dead.
+   */
   onKill(callback: (power: boolean) => void): void {
     if (!this.alive) throw new Error(`process ${this.name} is dead`);
     this.#onKill.push(callback);
   }
 
-  /** As SIGKILL. What it had under way at the disk may happen wholly, partly or not at all. Idempotent. */
+  /**
+   * Kills the process, like SIGKILL. Its in-flight disk operations are applied completely, partly or not at
+   * all. Idempotent.
+   */
   kill(power = false): void {
     if (this.#state === 'dead') return;
     this.#state = 'dead';
@@ -61,20 +73,29 @@ export class SimulatedProcess {
     for (const callback of this.#onKill.splice(0)) callback(power);
   }
 
-  /** As SIGSTOP: the world goes on, and what arrives waits. @throws Error when it is dead. */
+  /**
+   * Pauses the process, like SIGSTOP. The simulation continues, and callbacks for the process are queued.
+   *
+   * @throws Error if the process is dead.
+   */
   pause(): void {
     if (this.#state === 'dead') throw new Error(`process ${this.name} is dead and cannot be paused`);
     this.#state = 'paused';
   }
 
-  /** Paused until the returned function is called, and every other such one. A dead one stays as it is. */
+  /**
+   * Pauses the process until the returned function is called and no other such hold remains. Does nothing to
+   * a dead process.
+   */
   holdStill(): () => void {
     if (this.alive) this.pause();
     return this.#stops.take();
   }
 
   /**
-   * As SIGCONT: what waited arrives now, one event each, due timers first. @throws Error when it is dead.
+   * Resumes the process, like SIGCONT. Each queued callback runs in its own event, timers first.
+   *
+   * @throws Error if the process is dead.
    */
   resume(): void {
     if (this.#state === 'dead') throw new Error(`process ${this.name} is dead and cannot be resumed`);

@@ -4,17 +4,20 @@ import type { Observer } from '../../../src/node/observing/observation.ts';
 import { RaftNode } from '../../../src/node/raft-node.ts';
 import type { GroupId } from '../../../src/raft/identity.ts';
 
-/** The group of a replica that was told none. */
+/** The group of a replica that is opened without a group id. */
 export const firstGroup: GroupId = 'default';
 
 export interface ProgramOptions<Command, Result, Query, Answer> {
   readonly shared: RaftHostOptions;
-  /** Asked each time that a replica of the group is opened. */
+  /** For each group, a function that is called for the options each time the group's replica is opened. */
   readonly groups: ReadonlyMap<GroupId, () => GroupOptions<Command, Result, Query, Answer>>;
   readonly failed: (error: unknown) => void;
 }
 
-/** What one process runs: a node by itself, or a host with a node of each of several groups. */
+/**
+ * The program that one simulated process runs: a standalone `RaftNode`, or a `RaftHost` with one node for
+ * each of several groups.
+ */
 export class Program<Command, Result, Query, Answer> {
   readonly #options: ProgramOptions<Command, Result, Query, Answer>;
   readonly #nodes = new Map<GroupId, RaftNode<Command, Result, Query, Answer>>();
@@ -35,7 +38,7 @@ export class Program<Command, Result, Query, Answer> {
     }, failed);
   }
 
-  /** null while its storage is being opened. */
+  /** Returns the group's node, or null while its storage is being opened. */
   node(group: GroupId): RaftNode<Command, Result, Query, Answer> | null {
     return this.#nodes.get(group) ?? null;
   }
@@ -60,5 +63,8 @@ export class Program<Command, Result, Query, Answer> {
   }
 }
 
-/** A replica that has stopped, while those of other groups go on. */
+/**
+ * The delay before a host reopens a replica that stopped with an error. The replicas of other groups keep
+ * running.
+ */
 const OPENS_AGAIN_AFTER_MS = 1_000;

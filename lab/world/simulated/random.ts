@@ -4,16 +4,16 @@ import { xoroshiro128plusFromState } from 'pure-rand/generator/xoroshiro128plus'
 import type { RandomGenerator } from 'pure-rand/types/RandomGenerator';
 import type { Random } from '../../../src/doors/random.ts';
 
-/** Both ends inclusive; microseconds. */
+/** A range of microseconds that includes both ends. */
 export interface RangeUs {
   readonly fromUs: number;
   readonly toUs: number;
 }
 
 /**
- * The one source of chance in a simulation. A stream is named by its path from the seed, and what it
- * draws depends on nothing else: a new consumer of randomness gets a stream of its own and so changes
- * no draw of any other.
+ * The only source of randomness in a simulation. Each stream is identified by the seed and a path of names,
+ * and its values depend on nothing else. A new consumer of randomness gets its own stream, so it does not
+ * change the values of any other.
  */
 export class SimulatedRandom implements Random {
   readonly #path: string;
@@ -26,18 +26,24 @@ export class SimulatedRandom implements Random {
     this.#generator = xoroshiro128plusFromState(words);
   }
 
-  /** @throws RangeError when the seed is no safe integer. */
+  /** @throws RangeError if the seed is not a safe integer. */
   static fromSeed(seed: number): SimulatedRandom {
     if (!Number.isSafeInteger(seed)) throw new RangeError(`a seed must be a safe integer, got ${seed}`);
     return new SimulatedRandom(String(seed));
   }
 
-  /** An independent stream. The same name gives the same stream again, from its beginning. */
+  /**
+   * Returns an independent stream. The same name always returns the same stream, starting from its beginning.
+   */
   stream(name: string): SimulatedRandom {
     return new SimulatedRandom(`${this.#path}/${name}`);
   }
 
-  /** @throws RangeError unless both are safe integers and `from < to`. */
+  /**
+   * Returns an integer from `from` (inclusive) to `to` (exclusive).
+   *
+   * @throws RangeError unless both are safe integers and `from < to`.
+   */
   integer(from: number, to: number): number {
     if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || from >= to) {
       throw new RangeError(`integer() needs safe integers with from < to, got ${from} and ${to}`);
@@ -51,22 +57,31 @@ export class SimulatedRandom implements Random {
     return bytes;
   }
 
-  /** True `perMille` times in a thousand; draws even where the answer is sure, so rates shift no stream. */
+  /**
+   * Returns true with probability `perMille` / 1000. It consumes a value even at 0 or 1000, so changing a
+   * rate does not shift the stream.
+   */
   chance(perMille: number): boolean {
     return uniformInt(this.#generator, 0, 999) < perMille;
   }
 
-  /** A duration within the range, both ends included. */
+  /** Returns a random duration within the range, including both ends. */
   duration(range: RangeUs): number {
     return uniformInt(this.#generator, range.fromUs, range.toUs);
   }
 }
 
-/** @throws RangeError naming `what` unless the range holds non-negative integers in order. */
+/**
+ * Validates a range and returns it.
+ *
+ * @throws RangeError, naming `what`, unless the ends are non-negative integers in order.
+ */
 export function checkRange(range: RangeUs, what: string): RangeUs {
   const { fromUs, toUs } = range;
   if (!Number.isSafeInteger(fromUs) || !Number.isSafeInteger(toUs) || fromUs < 0 || toUs < fromUs) {
-    throw new RangeError(`${what} must be whole microseconds with 0 <= from <= to, got ${fromUs}..${toUs}`);
+    throw new RangeError(
+      `${what} must be a range of integer microseconds with 0 <= from <= to, got ${fromUs}..${toUs}`,
+    );
   }
   return range;
 }

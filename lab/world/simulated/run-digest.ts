@@ -1,19 +1,22 @@
 import { createHash, type Hash } from 'node:crypto';
 
 /**
- * A running SHA-256 over everything that a simulation does. Two runs are the same run exactly when
- * their digests are equal. What is fed is gathered first: hashing each small piece alone costs more
- * than the event it stands for.
+ * A running SHA-256 over everything that a simulation does. Two runs are identical exactly when their digests
+ * are equal. Input is buffered, because hashing each small piece separately would cost more than running the
+ * event.
  */
 export class RunDigest {
   readonly #hash: Hash = createHash('sha256');
   readonly #gathered = Buffer.allocUnsafe(GATHERED_BYTES);
   readonly #view = new DataView(this.#gathered.buffer, this.#gathered.byteOffset, GATHERED_BYTES);
   #length = 0;
-  /** There are a few dozen, and thousands of events a second: each is written out the first time, and numbered. */
+  /**
+   * The number assigned to each event label. There are a few dozen labels but thousands of events per second,
+   * so each label's text is hashed only once.
+   */
   readonly #labels = new Map<string, number>();
 
-  /** One event: its moment and its label. */
+  /** Adds one event's time and label to the digest. */
   event(atUs: number, label: string): void {
     const number = this.#labels.get(label) ?? this.#newLabel(label);
     this.#room(12);
@@ -43,7 +46,7 @@ export class RunDigest {
     this.#length += data.length;
   }
 
-  /** Hex digest of everything so far; more may follow. */
+  /** Returns the hex digest of the input so far. More input can be added afterwards. */
   value(): string {
     this.#flush();
     return this.#hash.copy().digest('hex');
@@ -73,6 +76,9 @@ export class RunDigest {
 }
 
 const GATHERED_BYTES = 64 * 1024;
-/** Characters or bytes; three bytes a character at most, so anything shorter fits the buffer. */
+/**
+ * The longest input that is buffered, in characters or bytes. A character takes at most three bytes, so such
+ * input always fits the buffer.
+ */
 const LONG = 8 * 1024;
 const NEWLINE = 10;

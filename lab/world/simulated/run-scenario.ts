@@ -5,18 +5,18 @@ import { type PlayOptions, ScenarioRun } from '../scenario-run.ts';
 import { CheckedCluster } from './checked-cluster.ts';
 
 export interface RunOptions extends PlayOptions {
-  /** Any safe integer; equal seeds give equal runs. */
+  /** Any safe integer. The same seed always produces the same run. */
   readonly seed: number;
-  /** The run is broken off there; milliseconds from its start. Default: not at all. */
+  /** The virtual time at which the run is cut short, in milliseconds from its start. Default: never. */
   readonly untilMs?: number | undefined;
   /**
-   * Whether a violation comes with the steps before it. Where it tells of an earlier moment that takes the same run once more.
-   * Default: true.
+   * Whether a violation comes with a trace of the steps that led to it. If the violation is detected later
+   * than it occurred, this requires replaying the run. Default: true.
    */
   readonly tellsSteps?: boolean | undefined;
 }
 
-/** Runs one scenario with one seed in the simulated world, and judges it. */
+/** Runs one scenario with one seed in the simulated world, and checks the result. */
 export async function runScenario(scenario: Scenario, options: RunOptions): Promise<RunResult> {
   const { seed, untilMs, tellsSteps = true } = options;
   const clock = nodeClock();
@@ -36,7 +36,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   };
 }
 
-/** @param endsAtMs - the run is broken off there; default: not at all. */
+/** @param endsAtMs - The virtual time at which the run is cut short. Default: never. */
 async function play(
   scenario: Scenario,
   options: RunOptions,
@@ -53,7 +53,8 @@ async function play(
 }
 
 /**
- * What is judged at the end of a run tells of an earlier moment, whose steps nobody kept. The same run again shows them.
+ * Returns the trace lines before `atMs`. A violation that is detected at the end of a run refers to an
+ * earlier time whose trace has been discarded, so the run is replayed up to that time.
  */
 async function stepsBefore(
   atMs: number,

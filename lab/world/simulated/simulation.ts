@@ -6,35 +6,44 @@ import { blame, listenForStrayErrors, type StrayErrorListener } from './stray-er
 import { seconds, Trace } from './trace.ts';
 
 export interface SimulationOptions {
-  /** Any safe integer. Equal seeds and equal programs give equal runs. */
+  /** Any safe integer. The same seed and the same programs always produce the same run. */
   readonly seed: number;
-  /** Lines that `trace()` keeps; 200 by default. */
+  /** The number of lines that `trace()` keeps. Default: 200. */
   readonly traceLines?: number;
 }
 
-/** When `run` stops, whatever comes first. Without any, it runs until no event waits. */
+/**
+ * The conditions under which `run` stops, whichever is met first. With none, it runs until no event is
+ * pending.
+ */
 export interface StopCondition {
-  /** Virtual time; every event at or before it runs, and time stands there afterwards. */
+  /** The virtual time to run to. Every event at or before it runs, and the clock is then set to it. */
   readonly atUs?: number;
-  /** Asked before the first event and after each one, with all it set off drained. */
+  /**
+   * A predicate that is evaluated before the first event and after each event, once that event's microtasks
+   * have run.
+   */
   readonly when?: () => boolean;
-  /** Counted from this call. */
+  /** The maximum number of events to run in this call. */
   readonly eventsMax?: number;
 }
 
 export type StopReason = 'time' | 'condition' | 'events' | 'idle';
 
 /**
- * Virtual time and the queue of what happens in it, one event at a time. After each event all
- * microtasks and `nextTick`s that it set off are drained, so the order of events never depends on how
- * many `await`s the code under test goes through.
+ * A discrete-event simulation: virtual time, and a queue of events that run one at a time. After each event,
+ * all the microtasks and `nextTick` callbacks that it triggered are drained, so the order of events never
+ * depends on how many `await`s the code under test goes through.
  *
- * Nothing drains real timers, the thread pool or sockets: code in a simulation must not reach them, and
- * comes by time, chance, network, disk and off-thread work only through the doors of this folder.
+ * Real timers, the thread pool and sockets are not drained, so simulated code must not use them. It must
+ * access time, randomness, the network, the disk and off-thread work only through the simulated platform
+ * interfaces.
  */
 export class Simulation {
   readonly seed: number;
-  /** The root of all chance; take a named stream of it. */
+  /**
+   * The root of all randomness in the simulation. Take a named stream from it instead of using it directly.
+   */
   readonly random: SimulatedRandom;
   readonly #queue = new EventQueue();
   readonly #digest = new RunDigest();
@@ -44,92 +53,96 @@ export class Simulation {
   #eventsAtThisMoment = 0;
   #failure: SimulationFailed | null = null;
   #running = false;
-  /** null: no `run` is under way. */
+  /** Advances the current `run` by one event. Null if no `run` is in progress. */
   #takeTurn: (() => void) | null = null;
   #isPumping = false;
 
-  /** @throws RangeError for a seed that is no safe integer, or a trace of no lines. */
+  /** @throws RangeError if the seed is not a safe integer, or if `traceLines` is less than 1. */
   constructor(options: SimulationOptions) {
     this.seed = options.seed;
     this.random = SimulatedRandom.fromSeed(options.seed);
     this.#trace = new Trace(options.traceLines ?? 200);
   }
 
-  /** Virtual microseconds since the beginning; an integer. */
+  /** The virtual time since the start, as an integer number of microseconds. */
   get nowUs(): number {
     return this.#nowUs;
   }
 
-  /** Events run so far. */
+  /** The number of events run so far. */
   get events(): number {
     return this.#events;
   }
 
-  /** Events waiting. */
+  /** The number of pending events. */
   get pending(): number {
     return this.#queue.size;
   }
 
   /**
-   * Calls back once, `delayUs` from now and after every event already waiting for that moment. The label
-   * enters the digest.
-   * @throws RangeError when the delay is negative or no integer.
+   * Schedules a callback `delayUs` from now, after every event that is already scheduled for that time. The
+   * label is part of the run digest.
+   *
+   * @throws RangeError if the delay is negative or not an integer.
    */
   schedule(delayUs: number, label: string, callback: () => void): ScheduledEvent {
     const atUs = this.#nowUs + delayUs;
     if (!(delayUs >= 0) || !Number.isSafeInteger(atUs)) {
-      throw new RangeError(`a delay must be whole microseconds, zero or more, got ${delayUs} for '${label}'`);
+      throw new RangeError(
+        `a delay must be a non-negative integer number of microseconds, got ${delayUs} for '${label}'`,
+      );
     }
     return this.#queue.push(atUs, label, callback);
   }
 
-  /** An event that ran, or was cancelled before, is a no-op. */
+  /** Cancels an event. Does nothing if the event has already run or been cancelled. */
   cancel(event: ScheduledEvent): void {
     this.#queue.cancel(event);
   }
 
-  /** Resolves `delayUs` from now, for scripts that drive a simulation from inside. */
+  /** Resolves after `delayUs` of virtual time. Intended for scripts that run inside the simulation. */
   sleep(delayUs: number, label = 'sleep'): Promise<void> {
     return new Promise((resolve) => {
       this.schedule(delayUs, label, resolve);
     });
   }
 
-  /** A step worth reading: enters the digest and the trace. */
+  /** Adds a line of text to both the digest and the trace. */
   record(line: string): void {
     this.#digest.line(line);
     this.#trace.record(this.#nowUs, line);
   }
 
-  /** Bytes that must be equal in equal runs (a frame, a write): enter the digest only. */
+  /** Adds bytes that must be equal in equal runs, such as a frame or a disk write, to the digest only. */
   recordBytes(data: Uint8Array): void {
     this.#digest.bytes(data);
   }
 
-  /** Hex SHA-256 over every event, recorded line and recorded byte so far. */
+  /** Returns the hex SHA-256 of all events, recorded lines and recorded bytes so far. */
   digest(): string {
     return this.#digest.value();
   }
 
-  /** The last recorded lines, oldest first, each with its moment. */
+  /** Returns the most recently recorded lines with their times, oldest first. */
   trace(): string[] {
     return this.#trace.lines();
   }
 
-  /** Ends the run: `run` rejects after the event under way. The first failure stays. */
+  /** Fails the simulation: `run` rejects after the current event. Only the first failure is kept. */
   fail(cause: unknown, during: string): void {
     this.#failure ??= new SimulationFailed(cause, during, this.#nowUs);
   }
 
   /**
-   * Runs events until the condition holds; may be called again to go on.
-   * @throws SimulationFailed when an event threw, code in the simulation left a rejection unhandled or an
-   *   exception uncaught, or a moment never ends. A failed simulation stays failed.
+   * Runs events until a stop condition is met. It can be called again to continue.
+   *
+   * @throws SimulationFailed if an event throws, if simulated code causes an unhandled rejection or an
+   *   uncaught exception, or if virtual time stops advancing. A failed simulation stays failed.
    */
   run(stop: StopCondition = {}): Promise<StopReason> {
-    if (this.#running) return Promise.reject(new Error('this simulation is running already'));
+    if (this.#running) return Promise.reject(new Error('this simulation is already running'));
     if (stop.atUs !== undefined && !(stop.atUs >= this.#nowUs)) {
-      return Promise.reject(new RangeError(`cannot run back to ${stop.atUs} µs from ${this.#nowUs} µs`));
+      return Promise.reject(new RangeError(`cannot run backwards to ${stop.atUs} µs from ${this.#nowUs} µs`));
     }
     this.#running = true;
     return new Promise((resolve, reject) => {
@@ -151,9 +164,10 @@ export class Simulation {
   }
 
   /**
-   * Node drains microtasks and ticks between two immediates of one loop iteration, which is all that is needed; a whole
-   * iteration for each event would cost fifteen times as much. Turns that one `run` leaves over are for the next, since
-   * many follow one another, each for few events.
+   * Queues a batch of immediates, each of which runs one event. Node drains microtasks and ticks between two
+   * immediates of the same loop iteration, which is all that is needed; a full iteration per event would cost
+   * fifteen times as much. Immediates left over from one `run` are used by the next, because there are often
+   * many short runs in a row.
    */
   #pump(): void {
     this.#isPumping = this.#takeTurn !== null;
@@ -163,7 +177,7 @@ export class Simulation {
     setImmediate(() => this.#pump());
   }
 
-  /** One event, or the reason why there is none. */
+  /** Runs one event and returns null, or returns the reason to stop. */
   #turn(stop: StopCondition, eventsMax: number): StopReason | null {
     try {
       if (this.#failure !== null) return 'condition';
@@ -192,7 +206,7 @@ export class Simulation {
     this.#eventsAtThisMoment += 1;
     this.#digest.event(event.atUs, event.label);
     if (this.#eventsAtThisMoment > EVENTS_PER_MOMENT_MAX) {
-      this.fail(new Error(`${EVENTS_PER_MOMENT_MAX} events and time does not move on`), event.label);
+      this.fail(new Error(`${EVENTS_PER_MOMENT_MAX} events ran without virtual time advancing`), event.label);
       return;
     }
     try {
@@ -203,10 +217,10 @@ export class Simulation {
   }
 }
 
-/** The run cannot go on; `cause` is what went wrong. */
+/** The simulation cannot continue. `cause` holds the underlying error. */
 export class SimulationFailed extends Error {
   readonly code = 'KONTIKI_SIMULATION_FAILED';
-  /** The label of the event, or the origin, where it surfaced. */
+  /** The label of the event in which the error occurred, or another origin such as `unhandled rejection`. */
   readonly during: string;
   readonly atUs: number;
   constructor(cause: unknown, during: string, atUs: number) {

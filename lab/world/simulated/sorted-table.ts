@@ -1,6 +1,6 @@
 /**
- * Keys in byte order with their values. Keys are strings of one character per byte, because such
- * strings compare as their bytes do, and fast.
+ * A key-value table sorted by key bytes. Keys are strings with one character per byte, because such strings
+ * compare in byte order, and quickly.
  */
 export class SortedTable {
   #keys: string[] = [];
@@ -12,7 +12,7 @@ export class SortedTable {
     return this.#keys.length;
   }
 
-  /** Of all keys and values. */
+  /** The total bytes of all keys and values. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -26,7 +26,7 @@ export class SortedTable {
     const before = this.#values.get(key);
     if (before === undefined) {
       const last = this.#keys.at(-1);
-      // The log's keys grow, so the end is the usual place.
+      // Log keys increase, so most inserts go at the end.
       if (last === undefined || last < key) this.#keys.push(key);
       else this.#keys.splice(this.firstAtOrAfter(key), 0, key);
       this.#bytes += key.length;
@@ -44,7 +44,9 @@ export class SortedTable {
     this.#bytes -= key.length + before.length;
   }
 
-  /** The position of the first key that is `key` or after it; `size` when there is none. */
+  /**
+   * Returns the position of the first key that is greater than or equal to `key`, or `size` if there is none.
+   */
   firstAtOrAfter(key: string): number {
     return firstAtOrAfter(this.#keys, key);
   }
@@ -57,7 +59,10 @@ export class SortedTable {
     return copy;
   }
 
-  /** The table as of now, unmoved by later changes. Cheap: the table copies itself when it changes under a view. */
+  /**
+   * Returns a snapshot that later changes do not affect. This is cheap, because the table copies its data
+   * only if it is modified while a view is open.
+   */
   view(): TableView {
     this.#readers += 1;
     const keys = this.#keys;
@@ -72,7 +77,10 @@ export class SortedTable {
     };
   }
 
-  /** Before a change: views keep the arrays they have, and the table goes on with copies. */
+  /**
+   * Called before each change. If views are open, they keep the current data and the table continues with a
+   * copy.
+   */
   #own(): void {
     if (this.#readers === 0) return;
     this.#keys = [...this.#keys];
@@ -85,7 +93,7 @@ export interface TableView {
   readonly keys: readonly string[];
   value(key: string): Uint8Array | undefined;
   firstAtOrAfter(key: string): number;
-  /** Once, when it is no longer needed. */
+  /** Releases the view. Call it exactly once, when the view is no longer needed. */
   release(): void;
 }
 

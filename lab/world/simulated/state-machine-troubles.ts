@@ -2,13 +2,13 @@ import type { StateMachine } from '../../../src/node/state-machine.ts';
 import { Holds } from '../holds.ts';
 import type { RangeUs, SimulatedRandom } from './random.ts';
 
-/** The program that a state machine is part of. */
+/** The process in which a state machine runs. */
 export interface ApplyingProcess {
   readonly name: string;
   schedule(delayUs: number, label: string, kind: 'timer', callback: () => void): unknown;
 }
 
-/** What befalls the state machines that run on one machine, one process after another. */
+/** Injects faults into the state machines on one machine. The faults persist across process restarts. */
 export class StateMachineTroubles {
   readonly #random: SimulatedRandom;
   readonly #latency: RangeUs;
@@ -20,13 +20,13 @@ export class StateMachineTroubles {
     for (const goOn of this.#waiting.splice(0)) goOn();
   });
 
-  /** @param latency - of each command, as long as nothing slows it. */
+  /** @param latency - The time to apply each command while no slowdown is active. */
   constructor(random: SimulatedRandom, latency: RangeUs) {
     this.#random = random;
     this.#latency = latency;
   }
 
-  /** How many commands it threw at. */
+  /** The number of commands that have been made to throw. */
   get thrown(): number {
     return this.#thrown;
   }
@@ -35,7 +35,10 @@ export class StateMachineTroubles {
     return !this.#hangs.held && this.#slownesses.length === 0 && this.#throws === 0;
   }
 
-  /** Each command takes so long until the returned function is called. Of several the latest counts. */
+  /**
+   * Makes each command take this long until the returned function is called. If slowdowns overlap, the latest
+   * wins.
+   */
   slow(latency: RangeUs): () => void {
     const slowness = { latency };
     this.#slownesses.push(slowness);
@@ -44,17 +47,20 @@ export class StateMachineTroubles {
     };
   }
 
-  /** No command comes to an end until the returned function is called. */
+  /** Blocks every command until the returned function is called. */
   hang(): () => void {
     return this.#hangs.take();
   }
 
-  /** The next commands are thrown at, each by a process of its own: who throws is stopped. */
+  /**
+   * Makes the next `times` commands throw. Each throw stops the replica, so each happens after a separate
+   * restart.
+   */
   throwNext(times: number): void {
     this.#throws += times;
   }
 
-  /** The same state machine with all that before each command. */
+  /** Wraps a state machine so that the active faults apply before each command. */
   around<Command, Result, Query, Answer>(
     inner: StateMachine<Command, Result, Query, Answer>,
     process: ApplyingProcess,
@@ -70,7 +76,10 @@ export class StateMachineTroubles {
     };
   }
 
-  /** null: it is applied at once. */
+  /**
+   * Applies the active faults to one command. Returns a promise to wait for, or null if the command can be
+   * applied immediately.
+   */
   #before(process: ApplyingProcess): Promise<void> | null {
     if (this.#throws > 0) {
       this.#throws -= 1;

@@ -1,18 +1,20 @@
-/** What a run wants to hear of errors that no code caught. */
+/** Receives the unhandled rejections and uncaught exceptions of one simulation run. */
 export type StrayErrorListener = (error: unknown, origin: StrayOrigin) => void;
 export type StrayOrigin = 'unhandled rejection' | 'uncaught exception';
 
 /**
- * While simulations run, an unhandled rejection or an uncaught exception belongs to the one that took
- * the last step: after each step everything the step set off is drained, and Node reports strays within
- * that drain. Other listeners of the process (a test runner's) are set aside meanwhile, or a run that is
- * meant to fail, as in a property test that shrinks, would fail the whole test process too.
+ * The listeners of the running simulations. An unhandled rejection or uncaught exception is attributed to the
+ * simulation that took the last step, because each step's microtasks are drained before the next step and
+ * Node reports such errors during that drain.
+ *
+ * The process's other listeners, such as a test runner's, are removed in the meantime. Otherwise a run that
+ * is expected to fail, as when a property test shrinks, would also fail the entire test process.
  */
 const active: StrayErrorListener[] = [];
 let blamed: StrayErrorListener | null = null;
 let setAside: { event: StrayEvent; listeners: Listener[] }[] = [];
 
-/** Until the returned function is called. */
+/** Registers a listener until the returned function is called. */
 export function listenForStrayErrors(listener: StrayErrorListener): () => void {
   if (active.length === 0) takeOver();
   active.push(listener);
@@ -25,7 +27,7 @@ export function listenForStrayErrors(listener: StrayErrorListener): () => void {
   };
 }
 
-/** The step that begins now is this listener's. */
+/** Attributes the uncaught errors of the step that starts now to this listener. */
 export function blame(listener: StrayErrorListener): void {
   blamed = listener;
 }

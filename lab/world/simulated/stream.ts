@@ -1,13 +1,13 @@
 import type { Link, SimulatedNetwork } from './network.ts';
 
 /**
- * One direction of a connection between two machines. What is sent arrives once and in order: what a bad link loses is sent again,
- * after longer and longer pauses, as TCP does. A link that is cut holds it up.
+ * One direction of a simulated TCP connection between two machines. Data arrives exactly once and in order.
+ * Lost segments are retransmitted with exponential backoff, so a partition delays data but does not lose it.
  */
 export class SimulatedStream {
   readonly #network: SimulatedNetwork;
   readonly #link: Link;
-  /** For the digest. */
+  /** The event label, which is part of the run digest. */
   readonly #label: string;
   readonly #underWay: Piece[] = [];
 
@@ -17,7 +17,7 @@ export class SimulatedStream {
     this.#label = label;
   }
 
-  /** The bytes must not change any more. */
+  /** Sends one segment. The caller must not modify the bytes afterwards. */
   send(bytes: Uint8Array, deliver: () => void): void {
     const piece: Piece = { bytes: bytes.length, deliver, hasArrived: false };
     this.#network.simulation.recordBytes(bytes);
@@ -50,10 +50,12 @@ export class SimulatedStream {
 interface Piece {
   readonly bytes: number;
   readonly deliver: () => void;
-  /** It may wait for one that was sent before. */
+  /**
+   * Whether the segment has reached the receiver. Its delivery may still be waiting for an earlier segment.
+   */
   hasArrived: boolean;
 }
 
-/** As Linux has it. */
+/** The first retransmission timeout, equal to Linux's minimum. */
 const FIRST_PAUSE_US = 200_000;
 const DOUBLED_MAX = 5;

@@ -1,4 +1,4 @@
-/** The last steps of a run, kept for the reader of a failure; older ones make room. */
+/** A ring buffer of the most recent steps of a run, for diagnosing a failure. */
 export class Trace {
   readonly #lines: string[] = [];
   readonly #moments: number[] = [];
@@ -7,7 +7,7 @@ export class Trace {
 
   constructor(kept: number) {
     if (!Number.isSafeInteger(kept) || kept < 1) {
-      throw new RangeError(`a trace keeps at least one line, got ${kept}`);
+      throw new RangeError(`a trace must keep at least one line, got ${kept}`);
     }
     this.#kept = kept;
   }
@@ -19,7 +19,7 @@ export class Trace {
     this.#recorded += 1;
   }
 
-  /** Oldest first, each with its moment in seconds. */
+  /** Returns the lines oldest first, each prefixed with its time in seconds. */
   lines(): string[] {
     const first = this.#recorded > this.#kept ? this.#recorded - this.#kept : 0;
     const lines: string[] = [];
@@ -31,7 +31,7 @@ export class Trace {
   }
 }
 
-/** Microseconds as seconds with six decimals, in integer arithmetic. */
+/** Formats microseconds as seconds with six decimals, using integer arithmetic. */
 export function seconds(us: number): string {
   const whole = (us - (us % 1_000_000)) / 1_000_000;
   return `${whole}.${String(us % 1_000_000).padStart(6, '0')}s`;

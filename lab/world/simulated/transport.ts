@@ -16,9 +16,9 @@ import type { SimulatedNetwork } from './network.ts';
 import type { SimulatedProcess } from './process.ts';
 
 /**
- * The endpoint of one process in a simulated network. `machine` is what faults call its machine: the id of
- * its replica, or another name where two processes run under one id. It is the address too unless the
- * machine has moved to another.
+ * Creates the transport of one process on a simulated network. `machine` is the name by which faults refer to
+ * the process's machine: the replica's id, or another name if two processes run with the same id. It is also
+ * the default address.
  */
 export function simulatedTransport(
   network: SimulatedNetwork,
@@ -54,9 +54,10 @@ class SimulatedTransport implements Transport {
     this.address = address;
   }
 
-  /** Takes effect at once. */
+  /** Starts listening immediately, without taking virtual time. */
   async open(local: LocalEndpoint): Promise<void> {
-    if (this.#local !== null || this.#closed) throw new TransportFailed('a transport is opened only once');
+    if (this.#local !== null || this.#closed)
+      throw new TransportFailed('a transport can be opened only once');
     if (this.#network.endpoint(this.address)?.listening === true) {
       throw new TransportFailed(`address ${this.address} is in use: another live process listens there`);
     }
@@ -85,7 +86,10 @@ class SimulatedTransport implements Transport {
     this.#clients.serve(group, accept);
   }
 
-  /** Frames carry their sender's identity themselves; this is for whoever looks for this endpoint. */
+  /**
+   * Sets the identity that peers see when they dial this endpoint. Frames carry their sender's identity
+   * themselves.
+   */
   setIdentity(identity: TransportIdentity): void {
     this.#identity = identity;
   }
@@ -133,7 +137,7 @@ class SimulatedTransport implements Transport {
   #receive(frame: Uint8Array): void {
     if (this.#closed || this.#local === null) return;
     const envelope = this.#network.codec.decode(frame);
-    // Whoever answers at an address need not be whom the sender means.
+    // The process listening at an address may not be the recipient that the sender intended.
     if (envelope.to.id !== this.#local.identity.id) return;
     this.#counters.messagesReceived += 1;
     this.#counters.bytesReceived += frame.length;

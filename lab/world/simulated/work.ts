@@ -4,19 +4,19 @@ import type { SimulatedProcess } from './process.ts';
 import { checkRange, type RangeUs, type SimulatedRandom } from './random.ts';
 
 export interface SimulatedWorkOptions {
-  /** Of each piece of work; 50 to 300 µs by default. */
+  /** The duration of each job. Default: 50 to 300 µs. */
   readonly latency?: RangeUs;
 }
 
-/** A simulated machine has every format. */
+/** Simulated off-thread work, which always supports every compression format. */
 export interface SimulatedWork extends Work {
   readonly zstd: Compressor;
 }
 
 /**
- * Off-thread work as one process sees it. Real compression gives other bytes on other versions of Node, and
- * no run may depend on them: here both formats are one of our own, which only shortens runs of equal bytes.
- * Like the real ones they refuse damage, and data of another length.
+ * Creates the `Work` interface for one process. Real compression produces different bytes on different
+ * versions of Node, and runs must not depend on that, so both formats use a simple run-length encoding. Like
+ * the real formats, it rejects corrupt data and data of the wrong length.
  */
 export function simulatedWork(
   process: SimulatedProcess,

@@ -29,7 +29,7 @@ const configuration = {
   learners: membership.learners.map(memberOf),
   retired: [],
 };
-/** Whom it leaves with which part, in no order. */
+/** Returns the voters, learners and retired members that the change results in, each sorted by id. */
 const outcomeOf = (change: OrderedChange) => {
   const plan = planOf(change);
   if (!plan.accepted) return plan;
@@ -65,20 +65,20 @@ const anyChange: fc.Arbitrary<OrderedChange> = fc.record({
     .map(([id = '', by = '']) => [{ id, by }]),
 });
 
-describe('a change of the membership', () => {
-  it('is cut down to what the core accepts, and what that comes to stays', () => {
+describe('a membership change in a scenario', () => {
+  it('is reduced to a part that the core accepts, with the same result if the core accepts all of it', () => {
     fc.assert(
       fc.property(anyChange, (wished) => {
         const legal = legalPart(wished, membership);
         if (legal !== null) expect(planOf(legal).accepted).toBe(true);
-        // The core passes over parts that change nothing, if another one does.
+        // The core ignores parts that change nothing, as long as another part changes something.
         if (planOf(wished).accepted) expect(outcomeOf(legal ?? nothing)).toEqual(outcomeOf(wished));
       }),
       { numRuns: 20000 },
     );
   });
 
-  it('that is drawn is legal, leaves three voters, and is of every kind', () => {
+  it('is valid, leaves at least three voters and covers every kind of step when generated at random', () => {
     const random = SimulatedRandom.fromSeed(1);
     const kinds = new Set<string>();
     for (let times = 0; times < 300; times += 1) {
@@ -93,7 +93,7 @@ describe('a change of the membership', () => {
     expect([...kinds].sort()).toEqual([...Object.keys(nothing), 'update'].sort());
   });
 
-  it('that leaves nobody to decide is none', () => {
+  it('is dropped if it would leave no voters', () => {
     expect(legalPart({ ...nothing, remove: ['n1', 'n2', 'n3'] }, membership)).toBeNull();
   });
 });
@@ -107,7 +107,7 @@ const run = async (timeline: string, seed = 1) =>
     { seed },
   );
 
-it('a wish that is not legal any more when it strikes changes nothing, and is no violation', async () => {
+it('a membership change that is no longer valid when it is due is skipped without a violation', async () => {
   const { violation, injections } = await run(
     '  - {at: 1s, membership: {remove: leader}}\n' +
       '  - {at: 3s, membership: {remove: [n1, n2, n3]}}\n' +
@@ -116,12 +116,12 @@ it('a wish that is not legal any more when it strikes changes nothing, and is no
   expect(violation).toBeNull();
   expect(injections.map(({ what }) => what)).toEqual([
     expect.stringMatching(/^membership: remove n\d$/),
-    'membership: nothing, it was not legal to remove n1, n2, n3',
-    'membership: nothing, it was not legal to promote n1, n2, n3',
+    'membership: skipped, because it was not valid to remove n1, n2, n3',
+    'membership: skipped, because it was not valid to promote n1, n2, n3',
   ]);
 });
 
-it.each([1, 2])('whatever is drawn comes about, seed %i', async (seed) => {
+it.each([1, 2])('every random membership change completes, seed %i', async (seed) => {
   const { violation, injections } = await run(
     '  - {at: 1s, every: 2s, times: 6, membership: {any: 2}}\n',
     seed,

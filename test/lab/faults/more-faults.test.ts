@@ -12,57 +12,61 @@ it.each([
   [
     'a link that flaps',
     '{at: 2s, for: 8s, partition: {on: leader, flap: 100ms..900ms}}',
-    /by turns of 100\.\.900 ms$/,
+    /flapping every 100\.\.900 ms$/,
   ],
   [
-    'a pause just longer than an election',
+    'a pause slightly longer than the election timeout',
     '{at: 2s, for: 1100ms, every: 3s, times: 4, pause: leader}',
     /^pause: n\d$/,
   ],
   ['a machine that is suspended', '{at: 2s, for: 5s, suspend: leader}', /^suspend: n\d$/],
   [
-    'a link that commands fill',
+    'links whose bandwidth the commands saturate',
     '{at: 2s, for: 8s, network: {on: all, bandwidth: 8KiB}}',
     /8192 bytes a second/,
   ],
   [
-    'a replica that comes back elsewhere',
+    'a replica that restarts at another address',
     '{at: 2s, for: 2s, crash: {on: leader, moves: true}}',
     /at another address$/,
   ],
   [
-    'replicas that move one after the other',
+    'replicas that change their address one after another',
     '{at: 2s, for: 1s, every: 6s, times: 2, crash: {on: leader, moves: true}}',
     /at another address$/,
   ],
-  ['a founder that joins anew', '{at: 2s, for: 1s, wipe: {on: n1, joins: true}}', /^wipe: n1, to join anew$/],
-])('a cluster outlives %s', async (_what, step, said) => {
+  [
+    'an initial member that is wiped and rejoins',
+    '{at: 2s, for: 1s, wipe: {on: n1, joins: true}}',
+    /^wipe: n1, to rejoin as a new server$/,
+  ],
+])('a cluster survives %s', async (_what, step, said) => {
   const { violation, injections } = await run(`timeline: [${step}]`);
   expect(violation).toBeNull();
   expect(injections[0]?.what).toMatch(said);
   expect(injections[0]?.writtenAtMs).toBe(2_000);
 });
 
-it('worse links between two sites leave those within each as they are', async () => {
+it('a network fault between two sites does not affect the links within each site', async () => {
   const text = `duration: 9s
 cluster: {replicas: 4}
 timeline: [{at: 1s, for: 7s, network: {on: [n1, n2], from: [n3, n4], latency: 400ms}}]`;
   const scenario = parseScenario({ file: 'sites.yaml', text });
   const { cluster, simulation } = new CheckedCluster({ scenario, seed: 1 });
-  const trouble = vi.spyOn(cluster, 'trouble');
+  const degrade = vi.spyOn(cluster, 'degrade');
   const [step] = scenario.timeline;
-  if (step === undefined || step.fault.kind === 'membership') throw new Error('a fault that strikes');
+  if (step === undefined || step.fault.kind === 'membership') throw new Error('expected an injectable fault');
   const random = simulation.random.stream('test');
   const targets = resolveTargets(step.fault, cluster, random);
-  if (targets === null) throw new Error('nobody to strike');
+  if (targets === null) throw new Error('the fault has no target');
   expect(strike(step.fault, targets, cluster, random).what).toBe(
     'network: latency 400..400 ms between n1, n2 and n3, n4',
   );
-  const links = trouble.mock.calls[0]?.[0].map(({ from, to }) => `${from}${to}`);
+  const links = degrade.mock.calls[0]?.[0].map(({ from, to }) => `${from}${to}`);
   expect(links).toEqual(['n1n3', 'n1n4', 'n2n3', 'n2n4', 'n3n1', 'n3n2', 'n4n1', 'n4n2']);
 });
 
-it('the example of the manual can be run, and so can every fault that it lists', () => {
+it('the example scenario in the manual parses, and so does every fault that the manual lists', () => {
   const manual = readFileSync(new URL('../../../docs/scenarios.md', import.meta.url), 'utf8');
   const [, example = ''] = /```yaml\n([\s\S]*?)```/.exec(manual) ?? [];
   expect(parseScenario({ file: 'example.yaml', text: example }).timeline.length).toBeGreaterThan(3);

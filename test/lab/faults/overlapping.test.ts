@@ -7,7 +7,7 @@ import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts'
 const scenario = parseScenario({ text: 'duration: 1m', file: 'overlapping.yaml' });
 const on = { kind: 'ids', ids: ['n2'] } as const;
 
-/** A cluster of three, and faults that strike n2 whenever the test says so. */
+/** Starts a cluster of three, and returns a function that injects a fault into n2. */
 async function begin() {
   const checked = new CheckedCluster({ scenario, seed: 3 });
   const { cluster, simulation } = checked;
@@ -29,7 +29,7 @@ it.each<[string, Exclude<Fault, { kind: 'membership' }>]>([
   ['close', { kind: 'close', on }],
   ['wipe', { kind: 'wipe', on }],
   ['pause', { kind: 'pause', on }],
-])('a short %s inside a long crash does not start the replica', async (_name, brief) => {
+])('a short %s during a long crash does not restart the replica when it ends', async (_name, brief) => {
   const { checked, machine, strike, pass } = await begin();
   const endLong = strike({ kind: 'crash', on, power: false });
   const endBrief = strike(brief);
@@ -42,7 +42,7 @@ it.each<[string, Exclude<Fault, { kind: 'membership' }>]>([
   expect(checked.violation).toBeNull();
 });
 
-it('a crash while a replica is closing keeps it down when the closing was to end', async () => {
+it('a crash while a replica is closing keeps it down after the close fault has ended', async () => {
   const { machine, strike, pass } = await begin();
   const endClose = strike({ kind: 'close', on });
   const endCrash = strike({ kind: 'crash', on, power: false });
@@ -54,7 +54,7 @@ it('a crash while a replica is closing keeps it down when the closing was to end
   expect(machine.running).toBe(true);
 });
 
-it('a replica that is told to close twice, and starts again as soon as it may, is up in the end', async () => {
+it('a replica that is asked to close twice restarts after both faults have ended', async () => {
   const { machine, strike, pass } = await begin();
   const endFirst = strike({ kind: 'close', on });
   const endSecond = strike({ kind: 'close', on });
@@ -64,7 +64,7 @@ it('a replica that is told to close twice, and starts again as soon as it may, i
   expect(machine.running).toBe(true);
 });
 
-it('a pause inside another one does not end it, and a process that started since then is none of its business', async () => {
+it('a nested pause does not end the outer pause, and ending a pause does not affect a later process', async () => {
   const { machine, strike, pass } = await begin();
   const endLong = strike({ kind: 'pause', on });
   strike({ kind: 'pause', on })();
@@ -81,7 +81,7 @@ it('a pause inside another one does not end it, and a process that started since
   expect(machine.running).toBe(true);
 });
 
-it('a clock keeps the rate of the longer of two faults, and a jump leaves it as it is', async () => {
+it("a clock returns to the outer fault's rate when a nested fault ends, and a jump does not change the rate", async () => {
   const { machine, strike } = await begin();
   const endLong = strike({ kind: 'clock', on, offsetMs: 0, ratePerMille: 2000 });
   const endBrief = strike({ kind: 'clock', on, offsetMs: 0, ratePerMille: 500 });

@@ -18,7 +18,7 @@ const noWish: MembershipWish = {
   replace: [],
 };
 
-/** n1 has left, n2 leads n3 and n4, and n5 is a spare. */
+/** A fake world in which n1 has been removed, n2 leads n3 and n4, and n5 is a spare. */
 function world(leader: string | null = 'n2'): World & { readonly links: Link[] } {
   const links: Link[] = [];
   const some: Partial<World> = {
@@ -33,7 +33,7 @@ function world(leader: string | null = 'n2'): World & { readonly links: Link[] }
   return Object.assign(some as World, { links });
 }
 
-/** Five voters, n1 leads. */
+/** A fake world with five voters, led by n1. */
 function five(): World & { readonly links: Link[] } {
   const there = world('n1');
   return Object.assign(there, { replicas: there.machineIds });
@@ -45,29 +45,29 @@ const select = (text: string): Selector => {
   return read.value;
 };
 
-describe('a selector means', () => {
+describe('a selector', () => {
   it.each<[string, string[]]>([
     ['leader', ['n2']],
     ['all followers', ['n3', 'n4']],
     ['all', ['n2', 'n3', 'n4']],
     ['n5', ['n5']],
     ['n1', ['n1']],
-  ])('by %s the voters of the time, and by an id any machine', (text, ids) => {
+  ])('%s matches the expected machines: current voters for a role, any machine for an id', (text, ids) => {
     expect(resolveSelector(select(text), world(), random)).toEqual(ids);
   });
 
-  it('as many as a majority and a minority of the voters', () => {
+  it('matches two of three voters for majority, and one for minority', () => {
     expect(resolveSelector(select('majority'), world(), random)).toHaveLength(2);
     expect(resolveSelector(select('minority'), world(), random)).toHaveLength(1);
   });
 
-  it('nobody yet while it needs a leader and there is none', () => {
+  it('resolves to null if it needs the leader and there is none', () => {
     expect(resolveSelector(select('leader'), world(null), random)).toBeNull();
     expect(resolveSelector(select('all'), world(null), random)).toHaveLength(3);
   });
 });
 
-describe('a wish for another membership', () => {
+describe('a membership change with selectors', () => {
   const wish: MembershipWish = {
     ...noWish,
     add: ['n5'],
@@ -75,7 +75,7 @@ describe('a wish for another membership', () => {
     replace: [{ id: 'n3', by: 'n1' }],
   };
 
-  it('names everybody once it is resolved', () => {
+  it('resolves every selector to ids', () => {
     const change = resolveWish(wish, world(), random);
     expect(change).toEqual({ ...noWish, ...wish, demote: [], remove: ['n2'] });
     if (change === null) throw new Error('not resolved');
@@ -83,7 +83,7 @@ describe('a wish for another membership', () => {
     expect(describeChange(change)).toBe('add n5; remove n2; replace n3 by n1');
   });
 
-  it('waits for a leader where it names one, and only there', () => {
+  it('waits for a leader only if it refers to the leader', () => {
     expect(resolveWish(wish, world(null), random)).toBeNull();
     expect(resolveWish({ ...noWish, add: ['n5'] }, world(null), random)).not.toBeNull();
   });
@@ -99,27 +99,27 @@ describe('a partition', () => {
   const pairs = (links: readonly Link[]): string[] => links.map(({ from, to }) => `${from}>${to}`).sort();
   const leader = { kind: 'leader' } as const;
 
-  it('keeps machines apart that are no members yet', () => {
+  it('also cuts the links to machines that are not members', () => {
     const there = world();
     const what = cutOff({ shape: 'cut-off', on: leader, from: null, direction: 'outgoing' }, there);
     expect(what).toBe('partition: n2 cut off from n3, n4, outgoing only');
     expect(pairs(there.links)).toEqual(['n2>n1', 'n2>n3', 'n2>n4', 'n2>n5']);
   });
 
-  it('cuts what one sends to another, and nothing else', () => {
+  it('can cut a single direction between two replicas, and nothing else', () => {
     const there = world();
     const what = cutOff({ shape: 'cut-off', on: leader, from: select('n4'), direction: 'outgoing' }, there);
     expect(what).toBe('partition: n2 cut off from n4, outgoing only');
     expect(pairs(there.links)).toEqual(['n2>n4']);
   });
 
-  it('cuts nobody off from itself', () => {
+  it('does not cut a replica off from itself', () => {
     const there = world();
     cutOff({ shape: 'cut-off', on: leader, from: select('all'), direction: 'both' }, there);
     expect(pairs(there.links)).toEqual(['n2>n3', 'n2>n4', 'n3>n2', 'n4>n2']);
   });
 
-  it('waits for a leader on either side', () => {
+  it('waits for a leader if either side refers to the leader', () => {
     const fault = { kind: 'partition', shape: 'cut-off', direction: 'both' } as const;
     expect(resolveTargets({ ...fault, on: select('n2'), from: leader }, world(null), random)).toBeNull();
     expect(resolveTargets({ ...fault, on: leader, from: null }, world(null), random)).toBeNull();
@@ -129,7 +129,7 @@ describe('a partition', () => {
     });
   });
 
-  it('is a bridge: two halves, and one that sees both', () => {
+  it('can be a bridge: two halves, and one replica that reaches both', () => {
     const there = five();
     const what = cutOff({ shape: 'bridge', on: select('n3') }, there);
     expect(what).toMatch(/^partition: a bridge, n\d, n\d \| n3 \| n\d, n\d$/);
@@ -139,12 +139,12 @@ describe('a partition', () => {
     expect(pairs(there.links.map(({ from, to }) => ({ from: to, to: from })))).toEqual(pairs(there.links));
   });
 
-  it('is a bridge with other halves by another chance', () => {
+  it('chooses the halves of a bridge at random', () => {
     const all = Array.from({ length: 40 }, () => cutOff({ shape: 'bridge', on: select('n3') }, five()));
     expect(new Set(all.map((what) => what.split(' | ')[0])).size).toBeGreaterThan(3);
   });
 
-  it('is a ring: each sees its two neighbours', () => {
+  it('can be a ring, in which each replica reaches only its two neighbours', () => {
     const there = five();
     expect(cutOff({ shape: 'ring', on: select('all') }, there)).toBe(
       'partition: a ring, n1 - n2 - n3 - n4 - n5 -',

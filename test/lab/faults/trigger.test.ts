@@ -12,7 +12,7 @@ const run = (timeline: string) =>
     { seed: 2 },
   );
 
-it('a fault strikes the replica that has just stored a snapshot', async () => {
+it('a fault triggered by snapshot-received is injected into the replica that has just stored the snapshot', async () => {
   const { violation, injections } = await run(
     '  - {at: 1s, for: 3s, crash: n3}\n' +
       '  - {at: 2s, for: 1s, when: snapshot-received, crash: {on: it, power: true}}\n',
@@ -22,7 +22,7 @@ it('a fault strikes the replica that has just stored a snapshot', async () => {
   expect(injections[1]?.atMs).toBeGreaterThan(injections[0]?.healedAtMs ?? 0);
 });
 
-it('a new leader is cut off at the moment at which it is elected', async () => {
+it('a fault triggered by leader-elected partitions the new leader at the moment it is elected', async () => {
   const { violation, injections, leaders } = await run(
     '  - {at: 1s, for: 1500ms, crash: leader}\n' +
       '  - {at: 1s, for: 500ms, when: leader-elected, partition: it}\n',
@@ -34,16 +34,16 @@ it('a new leader is cut off at the moment at which it is elected', async () => {
   expect(struck[0]?.atMs).toBe(leaders[1]?.atMs);
 });
 
-it('a fault whose event never comes is told, and the run goes on without it', async () => {
+it('a fault whose trigger never occurs is reported, and the run finishes without it', async () => {
   const { violation, virtualMs } = await run('  - {at: 1s, when: log-truncated, crash: it}\n');
   expect(violation).toMatchObject({
     undecided: true,
-    sentence: expect.stringMatching(/the fault of line 4 never struck: log-truncated did not happen$/),
+    sentence: expect.stringMatching(/the fault on line 4 was never injected: log-truncated did not happen$/),
   });
   expect(virtualMs).toBeLessThan(20_000);
 });
 
-it('`it` is one replica wherever a fault names somebody', () => {
+it('the selector `it` is replaced by the triggering replica in every field that takes a selector', () => {
   const it = { kind: 'it' } as const;
   const fault = {
     kind: 'partition',

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { allThree, IdentityWorld, seeds } from './identity-world.ts';
 
 it.each(seeds)(
-  'a copied directory, started elsewhere, turns nobody away from the original (seed %i)',
+  "a replica started from a copy of a member's directory does not displace the running member (seed %i)",
   async (seed) => {
     const world = await new IdentityWorld(seed).begin();
     const disk = world.cluster.machine('n2').copyDisk();
@@ -11,7 +11,9 @@ it.each(seeds)(
     await world.for(1_000);
 
     world.cluster.startDouble({ name: 'n2-copy', of: 'n2', disk, flags: allThree });
-    await world.until('the copy asks', () => world.newcomers.some(({ address }) => address === 'n2-copy'));
+    await world.until('the copy asks to join', () =>
+      world.newcomers.some(({ address }) => address === 'n2-copy'),
+    );
     await world.for(5_000);
     const leader = world.cluster.leader();
     const told = world.newcomers.filter(({ by, address }) => by === leader && address === 'n2-copy');

@@ -7,7 +7,7 @@ const aroundFirst = ['n2', 'n3'].flatMap((other) => [
 ]);
 
 it.each(seeds)(
-  'the first member, emptied and cut off, founds nothing and says for whom it waits (seed %i)',
+  'the first member, wiped and partitioned, does not bootstrap a new cluster and reports the members it is waiting for (seed %i)',
   async (seed) => {
     const world = await new IdentityWorld(seed).begin();
     const before = world.status('n1');
@@ -34,7 +34,7 @@ it.each(seeds)(
 );
 
 it.each(seeds)(
-  'the first member, emptied while all are down, waits until they are back (seed %i)',
+  'the first member, wiped while the others are down, waits for them and then rejoins (seed %i)',
   async (seed) => {
     const world = await new IdentityWorld(seed).begin();
     world.cluster.wipe('n1');
@@ -50,7 +50,7 @@ it.each(seeds)(
 );
 
 it.each(seeds)(
-  'two of three emptied wait for an operator, and whoever is left says so (seed %i)',
+  'after two of three members are wiped, no new cluster is bootstrapped and the third reports the missing quorum (seed %i)',
   async (seed) => {
     const world = await new IdentityWorld(seed).begin();
     for (const id of ['n1', 'n2']) world.cluster.wipe(id);

@@ -9,7 +9,7 @@ import type { RaftEvent } from '../../../src/raft/event.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { JoinOutcome } from '../../../src/raft/message.ts';
 
-/** Snapshots are frequent and small, so that whoever comes back mostly needs one. */
+/** Snapshots are frequent and small, so that a replica that rejoins usually needs one. */
 const scenario = (founders: number): string => `
 name: identity
 duration: 1m
@@ -19,17 +19,20 @@ workload: {clients: 3, operations-per-second: 30}
 
 export const allThree = { members: ['n1', 'n2', 'n3'] };
 
-/** A cluster of three under load whose disks and processes a test plays tricks with; every step is checked. */
+/**
+ * A cluster of three under load, whose disks and processes a test can manipulate. The checkers verify every
+ * step.
+ */
 export class IdentityWorld {
   readonly checked: CheckedCluster;
-  /** Every answer to a request to be let in, as it reached a machine. */
+  /** Every response to a join request, with the machine that received it. */
   readonly answers: { readonly machine: NodeId; readonly boot: number; readonly answer: JoinOutcome }[] = [];
-  /** Every newcomer that a machine told of. */
+  /** Every `newcomer` event, with the machine that emitted it. */
   readonly newcomers: (Extract<RaftEvent, { kind: 'newcomer' }> & { readonly by: NodeId })[] = [];
-  /** Of every cluster that was ever founded. */
+  /** The id of every cluster that was ever bootstrapped. */
   readonly clusterIds = new Set<string>();
 
-  /** @param founders - how many of the three found the cluster. */
+  /** @param initialMembers - How many of the three machines bootstrap the cluster. The others are spares. */
   constructor(seed: number, founders = 3) {
     this.checked = new CheckedCluster({
       scenario: parseScenario({ text: scenario(founders), file: 'identity.yaml' }),
@@ -42,7 +45,7 @@ export class IdentityWorld {
     return this.checked.cluster as SimulatedCluster<unknown, unknown, unknown, unknown>;
   }
 
-  /** Founds the cluster and lets clients work for a while. */
+  /** Bootstraps the cluster and runs the clients for three seconds. */
   async begin(): Promise<this> {
     this.cluster.start();
     await this.until('a leader', () => this.cluster.leader() !== null);
@@ -56,7 +59,7 @@ export class IdentityWorld {
     this.#requireSound();
   }
 
-  /** Runs on until something is so, which must be soon. */
+  /** Runs until the condition holds, and fails the test if that takes longer than `withinMs`. */
   async until(what: string, when: () => boolean, withinMs = 20_000): Promise<void> {
     await this.checked.runUntil(this.checked.nowMs + withinMs, when);
     this.#requireSound();
@@ -71,11 +74,14 @@ export class IdentityWorld {
 
   leaderStatus(): NodeStatus {
     const leader = this.cluster.leader();
-    if (leader === null) throw new Error('nobody leads');
+    if (leader === null) throw new Error('there is no leader');
     return this.status(leader);
   }
 
-  /** The incarnation under which the leader lists an id as voter. */
+  /**
+   * Returns the incarnation with which the leader lists this id as a voter. Returns null if it is not a voter
+   * or the configuration is joint.
+   */
   listed(id: NodeId): string | null {
     const { voters, outgoing } = this.leaderStatus().configuration;
     if (outgoing.length > 0) return null;
@@ -86,7 +92,7 @@ export class IdentityWorld {
     return this.answers.filter((one) => one.machine === machine).map(({ answer }) => answer);
   }
 
-  /** Clients go on being served from now on. */
+  /** Waits until more client operations have been acknowledged. */
   async served(): Promise<void> {
     const before = this.checked.clients.history.counts().acknowledged;
     await this.until(
@@ -95,7 +101,10 @@ export class IdentityWorld {
     );
   }
 
-  /** The clients stop, all members agree, and no checker has found anything. */
+  /**
+   * Stops the clients, waits for all members to converge, and asserts that there was no violation and only
+   * one cluster.
+   */
   async end(): Promise<void> {
     await this.served();
     let drained = false;

@@ -3,9 +3,9 @@ import { IdentityWorld, seeds } from './identity-world.ts';
 
 const others = ['n2', 'n3'];
 
-describe('the only founder lost its disk, and is killed once the id of the cluster that lets it in is durable', () => {
+describe('the only initial member is wiped, and is killed while rejoining, just after it has persisted the cluster id', () => {
   it.each(seeds)(
-    'it founds nothing while nobody reaches it, and comes back after that; seed %i',
+    'it does not bootstrap a new cluster while partitioned, and rejoins afterwards (seed %i)',
     async (seed) => {
       const world = await new IdentityWorld(seed, 1).begin();
       const { cluster } = world;
@@ -14,14 +14,14 @@ describe('the only founder lost its disk, and is killed once the id of the clust
       cluster.changeMembership(ordered, () => {
         isDone = true;
       });
-      await world.until('the others are in', () => isDone);
+      await world.until('the other members are added', () => isDone);
 
       cluster.wipe('n1');
       cluster.restart('n1');
-      await world.until('it runs', () => cluster.machine('n1').node !== null);
-      // Its next write takes longer than it takes to notice that it was invited.
+      await world.until('n1 is running', () => cluster.machine('n1').node !== null);
+      // Slow the disk, so that the test can kill n1 after it learns the cluster id and before its next write.
       const heal = cluster.slowDisk('n1', { fromMs: 150, toMs: 150 });
-      await world.until('it is invited', () => world.status('n1').clusterId !== null);
+      await world.until('n1 has learned the cluster id', () => world.status('n1').clusterId !== null);
       expect(world.status('n1').lastIndex).toBe(0);
       cluster.crash('n1', { power: false });
       heal();
@@ -37,7 +37,7 @@ describe('the only founder lost its disk, and is killed once the id of the clust
       expect(world.status('n1')).toMatchObject({ role: 'follower', term: 0, lastIndex: 0 });
       expect([...world.clusterIds]).toEqual([world.status('n1').clusterId]);
       join();
-      await world.until('it is a member again', () => world.listed('n1') === world.status('n1').incarnation);
+      await world.until('n1 is a member again', () => world.listed('n1') === world.status('n1').incarnation);
       await world.end();
     },
   );

@@ -2,12 +2,12 @@ import { expect, it } from 'vitest';
 import { allThree, IdentityWorld, seeds } from './identity-world.ts';
 
 it.each(seeds.flatMap((seed) => [[seed, 'n2'] as const, [seed, 'n1'] as const]))(
-  'a stray process with a member id and an empty disk evicts nobody (seed %i, %s)',
+  "a stray process with a member's id and an empty disk does not replace that member (seed %i, %s)",
   async (seed, id) => {
     const world = await new IdentityWorld(seed).begin();
     const before = world.status(id);
     const leaderships = world.cluster.leaderships.length;
-    // The double of the leader would have to ask itself, by its id; the others cannot let it in.
+    // A duplicate of the leader is redirected to its own id, because only the leader can admit it.
     const refusal = world.cluster.leader() === id ? 'ask-leader' : 'member-is-alive';
 
     world.cluster.startDouble({ name: 'stray', of: id, disk: null, flags: allThree });
@@ -34,7 +34,7 @@ it.each(seeds.flatMap((seed) => [[seed, 'n2'] as const, [seed, 'n1'] as const]))
   },
 );
 
-it.each(seeds)('a stray process is refused also after the leader has changed (seed %i)', async (seed) => {
+it.each(seeds)('a stray process is still refused after the leader has changed (seed %i)', async (seed) => {
   const world = await new IdentityWorld(seed).begin();
   const leader = world.cluster.leader() ?? '';
   const id = ['n1', 'n2', 'n3'].find((one) => one !== leader) ?? '';

@@ -3,7 +3,10 @@ import { longestOutage } from '../../../lab/workload/availability.ts';
 import type { Operation } from '../../../lab/workload/history.ts';
 import { History } from '../../../lab/workload/history.ts';
 
-/** Each row: called at, ended at (or null), acknowledged. */
+/**
+ * Builds a history of writes. Each row holds the call time, the end time (null if still running), and whether
+ * the write was acknowledged.
+ */
 function history(...rows: readonly [number, number | null, boolean][]): readonly Operation[] {
   const recorded = new History();
   const moments = rows.flatMap(([from, to], row) => [
@@ -21,29 +24,29 @@ function history(...rows: readonly [number, number | null, boolean][]): readonly
   return recorded.operations;
 }
 
-test('nobody asked, nothing was unavailable', () => {
+test('there is no outage if there are no operations', () => {
   expect(longestOutage([], 100)).toBe(null);
 });
 
-test('a single call waits from its call to its answer', () => {
+test('a single operation is an outage from its call to its acknowledgement', () => {
   expect(longestOutage(history([10, 25, true]), 100)).toEqual({ fromMs: 10, toMs: 25, durationMs: 15 });
 });
 
-test('an answer to one ends the wait of all', () => {
+test('an acknowledgement for any client ends the outage for all of them', () => {
   const operations = history([0, 100, true], [10, 30, true], [20, 60, true]);
   expect(longestOutage(operations, 200)).toEqual({ fromMs: 60, toMs: 100, durationMs: 40 });
 });
 
-test('time in which nobody waits does not count', () => {
+test('time in which no client is waiting is not an outage', () => {
   expect(longestOutage(history([0, 5, true], [500, 507, true]), 600)?.durationMs).toBe(7);
 });
 
-test('giving up and asking again later does not make a cluster available', () => {
+test('an outage continues while clients give up and retry later', () => {
   const operations = history([0, 5, true], [10, 2010, false], [2060, 4060, false], [4100, 4200, true]);
   expect(longestOutage(operations, 5000)).toEqual({ fromMs: 10, toMs: 4200, durationMs: 4190 });
 });
 
-test('a wait without end lasts until someone stopped looking, or the last one gave up', () => {
+test('an outage with no acknowledgement lasts until the observation ends or the last client gives up', () => {
   expect(longestOutage(history([0, 5, true], [10, null, false]), 900)?.durationMs).toBe(890);
   expect(longestOutage(history([0, 5, true], [10, 310, false]), 900)?.durationMs).toBe(300);
 });

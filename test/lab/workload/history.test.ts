@@ -3,7 +3,7 @@ import { describeOperation } from '../../../lab/workload/describe-operation.ts';
 import type { Operation } from '../../../lab/workload/history.ts';
 import { History } from '../../../lab/workload/history.ts';
 
-test('calls and returns share one order, also within a millisecond', () => {
+test('calls and returns share one sequence, which orders them even within a millisecond', () => {
   const history = new History();
   const first = history.call(0, { kind: 'write', key: 'k', value: 1 }, 5);
   const second = history.call(1, { kind: 'read', key: 'k' }, 5);
@@ -14,18 +14,18 @@ test('calls and returns share one order, also within a millisecond', () => {
   expect([second.outcome?.sequence, first.outcome?.sequence]).toEqual([3, 4]);
 });
 
-test('every operation is counted once, by how it ended', () => {
+test('every operation is counted once, by its outcome', () => {
   const history = new History();
   const calls = [0, 1, 2, 3].map((value) => history.call(0, { kind: 'write', key: 'k', value }, value));
   const [ok, failed, unknown] = calls;
-  if (!ok || !failed || !unknown) throw new Error('four calls');
+  if (!ok || !failed || !unknown) throw new Error('expected four operations');
   history.ok(ok, { kind: 'write' }, 4);
   history.failed(failed, 'NotLeader', 4);
   history.unknown(unknown, 'timed out', 4);
   expect(history.counts()).toEqual({ attempted: 4, acknowledged: 1, failed: 1, unknown: 1, running: 1 });
 });
 
-test('what ended has ended: an answer that comes late changes nothing', () => {
+test("an operation's outcome is final: recording a late result throws and changes nothing", () => {
   const history = new History();
   const operation = history.call(0, { kind: 'write', key: 'k', value: 1 }, 0);
   history.unknown(operation, 'timed out', 2000);
@@ -36,15 +36,15 @@ test('what ended has ended: an answer that comes late changes nothing', () => {
   expect(history.counts().unknown).toBe(1);
 });
 
-test('a result of another kind than the call is refused', () => {
+test("a result whose kind differs from the call's is refused", () => {
   const history = new History();
   const operation = history.call(0, { kind: 'read', key: 'k' }, 0);
   expect(() => history.ok(operation, { kind: 'write' }, 1)).toThrow(
-    'operation 0 is a read, its result a write',
+    'operation 0 is a read, but its result is a write',
   );
 });
 
-test('an operation reads as a phrase', () => {
+test('describeOperation() describes the call and outcome of an operation', () => {
   const history = new History();
   const ended = (operation: Operation, end: (operation: Operation) => void): string => {
     end(operation);

@@ -4,12 +4,14 @@ import { NotLeader, OutcomeUnknown, Overloaded } from '../../../src/node/errors.
 import type { Answer } from './one-register.ts';
 import { OneRegister } from './one-register.ts';
 
-/** Differences of moments are off by less than a nanosecond. */
+/**
+ * Rounds to microseconds, because subtracting times leaves a floating-point error of less than a nanosecond.
+ */
 const inMicroseconds = (ms: number): number => Math.round(ms * 1000) / 1000;
 const leads = (id: string): NotLeader => new NotLeader({ id, address: id });
 
-describe('load', () => {
-  test('it is about what was asked for, spread over clients, keys and kinds', async () => {
+describe('the load that the clients generate', () => {
+  test('has about the requested rate, and is spread over clients, keys and operation kinds', async () => {
     const world = new OneRegister(() => ({ afterMs: 5 }));
     world.clients.start();
     await world.run(20_000);
@@ -29,7 +31,7 @@ describe('load', () => {
     expect(kinds.get('cas')).toBeGreaterThan(300);
   });
 
-  test('slow answers do not slow the schedule, but each client has one operation under way', async () => {
+  test('is not reduced by slow responses, although each client has only one operation in flight', async () => {
     const world = new OneRegister(() => ({ afterMs: 15 }));
     world.clients.start();
     await world.run(10_000);
@@ -41,8 +43,8 @@ describe('load', () => {
     }
   });
 
-  test('what was missed while nothing answered is not made up for in a burst', async () => {
-    const world = new OneRegister(({ atMs }) => (atMs < 5000 ? 'silence' : { afterMs: 1 }));
+  test('does not catch up in a burst after a period without responses', async () => {
+    const world = new OneRegister(({ atMs }) => (atMs < 5000 ? 'no-response' : { afterMs: 1 }));
     world.clients.start();
     await world.run(5000);
     const before = world.clients.history.operations.length;
@@ -50,7 +52,7 @@ describe('load', () => {
     expect(world.clients.history.operations.length - before).toBeLessThan(230);
   });
 
-  test('no value is written twice, and half of the compare-and-sets or more swap', async () => {
+  test('writes no value twice, and more than half of its compare-and-sets succeed', async () => {
     const world = new OneRegister(() => ({ afterMs: 3 }), { spec: { mix: { read: 1, write: 1, cas: 8 } } });
     world.clients.start();
     await world.run(10_000);
@@ -64,11 +66,14 @@ describe('load', () => {
     expect(cas).toContain(false);
   });
 
-  test('equal seeds give equal histories, other seeds others', async () => {
+  test('gives equal histories for equal seeds, and different ones for different seeds', async () => {
     const played = async (seed: number): Promise<string> => {
-      const world = new OneRegister((_attempt, number) => (number % 7 === 0 ? 'silence' : { afterMs: 4 }), {
-        seed,
-      });
+      const world = new OneRegister(
+        (_attempt, number) => (number % 7 === 0 ? 'no-response' : { afterMs: 4 }),
+        {
+          seed,
+        },
+      );
       world.clients.start();
       await world.run(5000);
       return JSON.stringify(world.clients.history.operations);
@@ -93,8 +98,8 @@ describe('an overload', () => {
     return { guests, attempts: world.attempts };
   };
 
-  test('comes at its rate though nobody answers, each guest with one operation', async () => {
-    const { guests } = await played(() => 'silence');
+  test('keeps its rate even without responses, and uses a new client for each operation', async () => {
+    const { guests } = await played(() => 'no-response');
     expect(guests.length).toBeGreaterThan(450);
     expect(guests.length).toBeLessThan(550);
     expect(new Set(guests.map(({ client }) => client)).size).toBe(guests.length);
@@ -103,7 +108,7 @@ describe('an overload', () => {
     expect(guests.every(({ outcome }) => outcome?.kind === 'unknown')).toBe(true);
   });
 
-  test('goes where it is refused as too much: nothing was done, and nothing is tried again', async () => {
+  test('records an operation that is refused as overloaded as failed, and does not retry it', async () => {
     const { guests, attempts } = await played(() => ({
       afterMs: 2,
       error: new Overloaded('uncommitted-bytes', 'full'),
@@ -115,7 +120,7 @@ describe('an overload', () => {
     expect(attempts.filter(({ call }) => calls.has(call))).toHaveLength(guests.length);
   });
 
-  test('is told apart from those who ask what was acknowledged', async () => {
+  test('lists its own operations separately from the reads that cross-check other replicas', async () => {
     const all = { ...spec, readsAt: 'all' as const };
     const refused = { afterMs: 2, error: new Overloaded('uncommitted-bytes', 'full') };
     const world = new OneRegister(({ atMs }) => (atMs >= 1000 && atMs < 1500 ? refused : { afterMs: 2 }), {
@@ -129,7 +134,7 @@ describe('an overload', () => {
     expect(history.operations.some(({ call }) => call.kind === 'read')).toBe(true);
   });
 
-  test('is answered like everybody else, and no value is written twice', async () => {
+  test('has its operations acknowledged like any others, and writes no value twice', async () => {
     const { guests } = await played(() => ({ afterMs: 2 }));
     expect(guests.every(({ outcome }) => outcome?.kind === 'ok')).toBe(true);
     const values = guests.map(({ call }) => (call.kind === 'write' ? call.value : 0));
@@ -143,10 +148,10 @@ describe('one client', () => {
   const reads = { ...alone, mix: { read: 1, write: 0, cas: 0 } };
 
   interface Told {
-    /** How the first operation ended, and after how many milliseconds. */
+    /** The outcome of the first operation. `afterMs` is how long it took. */
     readonly outcome: string;
     readonly afterMs: number;
-    /** Whom it was tried at, and when, counted from its call. */
+    /** The replica and time of each attempt, relative to the call. */
     readonly tried: readonly {
       readonly replica: string;
       readonly atMs: number;
@@ -162,7 +167,7 @@ describe('one client', () => {
     await world.run(2000);
     await stopped;
     const [operation] = world.clients.history.operations;
-    if (!operation?.outcome) throw new Error('it has not ended');
+    if (!operation?.outcome) throw new Error('the first operation has not ended');
     const { call, calledAtMs, outcome } = operation;
     return {
       outcome: outcome.kind === 'ok' ? 'ok' : `${outcome.kind}: ${outcome.error}`,
@@ -179,18 +184,18 @@ describe('one client', () => {
 
   const moments = (told: Told): number[] => told.tried.map(({ atMs }) => atMs);
 
-  test('follows a hint to the leader at once, as the same operation', async () => {
+  test('follows a leader hint immediately, as part of the same operation', async () => {
     const told = await first(writes, (number) =>
       number <= 2 ? { afterMs: 5, error: leads(number === 1 ? 'n3' : 'n1') } : { afterMs: 5 },
     );
-    // The first replica is drawn; of two different hints, at least the second is followed.
+    // The first replica is random, so the first hint may name it. At least the second hint is followed.
     expect(told.outcome).toBe('ok');
     expect(told.tried.at(-1)?.replica).toBe('n1');
     expect(moments(told).at(-1)).toBeLessThan(40);
     expect(told.tried.at(-1)?.timeoutMs).toBe(1000 - (moments(told).at(-1) ?? 0));
   });
 
-  test('writes at each replica in turn, if told so, and has it hand the command on', async () => {
+  test('with `writesAt: each`, writes at each replica in turn and asks it to forward the command', async () => {
     const world = new OneRegister(() => ({ afterMs: 1 }), {
       spec: { clients: 1, writesAt: 'each', mix: { read: 0, write: 1, cas: 1 } },
     });
@@ -204,7 +209,7 @@ describe('one client', () => {
     }
   });
 
-  test('what somebody else than before acknowledged is read at all others at once', async () => {
+  test('with `readsAt: all`, reads at all other replicas as soon as a different replica acknowledges a write', async () => {
     const leaderAt = (atMs: number): string => (atMs < 1_000 ? 'n1' : 'n3');
     const world = new OneRegister(
       ({ replica, atMs, call }) =>
@@ -230,8 +235,8 @@ describe('one client', () => {
     { readsAt: 'each' as const },
     { writesAt: 'each' as const },
     {},
-  ])('passes no replica by where none answers: %j', async (goingRound) => {
-    const world = new OneRegister(() => 'silence', { spec: { clients: 1, ...goingRound } });
+  ])('tries every replica in turn without skipping any when none responds: %j', async (goingRound) => {
+    const world = new OneRegister(() => 'no-response', { spec: { clients: 1, ...goingRound } });
     world.clients.start();
     await world.run(12_000);
     const asked = world.attempts.map(({ replica }) => Number(replica.slice(1)) % 3);
@@ -239,7 +244,7 @@ describe('one client', () => {
     for (const [at, replica] of asked.slice(1).entries()) expect(replica).toBe(((asked[at] ?? 0) + 1) % 3);
   });
 
-  test('tries the next replica after a pause when there is no hint', async () => {
+  test('tries the next replica after a delay when there is no leader hint', async () => {
     const told = await first(writes, (number) =>
       number <= 3
         ? {
@@ -253,14 +258,14 @@ describe('one client', () => {
     expect(new Set(told.tried.slice(0, 3).map(({ replica }) => replica)).size).toBe(3);
   });
 
-  test('a hint back to the one that gave it is no busy loop', async () => {
+  test('does not busy-loop when a replica names itself as the leader', async () => {
     const world = new OneRegister(({ replica }) => ({ afterMs: 0, error: leads(replica) }), { spec: writes });
     world.clients.start();
     await world.run(1000);
     expect(world.attempts.length).toBeLessThan(60);
   });
 
-  test('two replicas that name each other are no busy loop either', async () => {
+  test('does not busy-loop when two replicas name each other as the leader', async () => {
     const world = new OneRegister(
       ({ replica }) => ({ afterMs: 0, error: leads(replica === 'n1' ? 'n2' : 'n1') }),
       { spec: writes },
@@ -281,44 +286,44 @@ describe('one client', () => {
     expect(world.attempts.slice(firstAtLeader).every(({ replica }) => replica === 'n2')).toBe(true);
   });
 
-  test('a write refused until the timeout surely had no effect', async () => {
+  test('records a write as failed if it is refused until the timeout', async () => {
     const told = await first(writes, () => ({ afterMs: 5, error: new NotLeader(null) }));
     expect(told.outcome).toBe('failed: timed out after NotLeader');
     expect(told.afterMs).toBe(1000);
   });
 
-  test('a write that is not answered is unknown, and is not tried again', async () => {
-    const told = await first(writes, () => 'silence');
+  test('records a write that gets no response as unknown, and does not retry it', async () => {
+    const told = await first(writes, () => 'no-response');
     expect(told).toMatchObject({ outcome: 'unknown: timed out', afterMs: 1000 });
     expect(told.tried).toHaveLength(1);
   });
 
-  test('a write of unknown outcome ends at once, and is not tried again', async () => {
+  test('ends a write immediately on OutcomeUnknown, and does not retry it', async () => {
     const told = await first(writes, () => ({ afterMs: 5, error: new OutcomeUnknown('lost contact') }));
     expect(told).toMatchObject({ outcome: 'unknown: OutcomeUnknown', afterMs: 5 });
     expect(told.tried).toHaveLength(1);
   });
 
-  test('an error of which nothing is known leaves a write unknown', async () => {
+  test('records a write as unknown after an unrecognized error', async () => {
     const told = await first(writes, () => ({ afterMs: 5, error: new Error('connection reset') }));
     expect(told).toMatchObject({ outcome: 'unknown: Error', afterMs: 5 });
   });
 
-  test('a read has no effect, so it is tried again whatever happened', async () => {
+  test('retries a read even after OutcomeUnknown, because reads have no effect', async () => {
     const told = await first(reads, (number) =>
       number === 1 ? { afterMs: 5, error: new OutcomeUnknown('lost contact') } : { afterMs: 5 },
     );
     expect(told).toMatchObject({ outcome: 'ok', afterMs: 30 });
   });
 
-  test('a read that is not answered has failed', async () => {
-    expect(await first(reads, () => 'silence')).toMatchObject({
+  test('records a read that gets no response as failed', async () => {
+    expect(await first(reads, () => 'no-response')).toMatchObject({
       outcome: 'failed: timed out',
       afterMs: 1000,
     });
   });
 
-  test('an answer after the timeout changes nothing', async () => {
+  test('ignores a response that arrives after the timeout', async () => {
     expect(await first(writes, () => ({ afterMs: 1200 }))).toMatchObject({
       outcome: 'unknown: timed out',
       afterMs: 1000,
@@ -326,8 +331,8 @@ describe('one client', () => {
   });
 });
 
-describe('stopping', () => {
-  test('no operation starts, those under way end, and then it resolves', async () => {
+describe('stopping the clients', () => {
+  test('starts no new operations, and resolves once those in flight have ended', async () => {
     const world = new OneRegister(() => ({ afterMs: 300 }));
     world.clients.start();
     await world.run(1000);
@@ -347,8 +352,8 @@ describe('stopping', () => {
     expect(world.clients.history.counts().running).toBe(0);
   });
 
-  test('what never answers ends with its timeout', async () => {
-    const world = new OneRegister(() => 'silence');
+  test('ends operations that get no response at their timeout', async () => {
+    const world = new OneRegister(() => 'no-response');
     world.clients.start();
     await world.run(500);
     const stopped = world.clients.stop();
@@ -357,20 +362,20 @@ describe('stopping', () => {
     expect(world.clients.history.counts().running).toBe(0);
   });
 
-  test('before anything is under way it resolves at once', async () => {
-    const world = new OneRegister(() => 'silence');
+  test('resolves immediately if the clients were never started, and prevents starting them', async () => {
+    const world = new OneRegister(() => 'no-response');
     await world.clients.stop();
-    expect(() => world.clients.start()).toThrow('started before');
+    expect(() => world.clients.start()).toThrow('already started');
   });
 });
 
-test('what the clients of a true copy see is linearizable, whatever happens to their attempts', async () => {
+test('the history of clients of a single unreplicated map is linearizable, whatever happens to their attempts', async () => {
   const world = new OneRegister((_attempt, number): Answer => {
     switch (number % 11) {
       case 3:
         return { afterMs: 700, error: new OutcomeUnknown('lost'), applied: true };
       case 5:
-        return 'silence';
+        return 'no-response';
       case 7:
         return { afterMs: 4, error: new NotLeader(null) };
       case 9:
@@ -388,11 +393,11 @@ test('what the clients of a true copy see is linearizable, whatever happens to t
 });
 
 test.each([
-  [{ clients: 0 }, /clients must be a whole number of at least 1, not 0/],
-  [{ keys: 1.5 }, /keys must be a whole number/],
+  [{ clients: 0 }, /clients must be an integer of at least 1, not 0/],
+  [{ keys: 1.5 }, /keys must be an integer/],
   [{ mix: { read: 0, write: 0, cas: 0 } }, /the sum of the mix/],
   [{ operationsPerSecond: 0 }, /operationsPerSecond must be greater than 0/],
   [{ timeoutMs: Number.NaN }, /timeoutMs must be greater than 0, not NaN/],
-])('a workload that cannot run is refused: %o', (wrong, message) => {
-  expect(() => new OneRegister(() => 'silence', { spec: wrong })).toThrow(message);
+])('an invalid workload is refused: %o', (wrong, message) => {
+  expect(() => new OneRegister(() => 'no-response', { spec: wrong })).toThrow(message);
 });

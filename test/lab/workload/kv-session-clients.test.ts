@@ -9,9 +9,9 @@ import { NotLeader, OutcomeUnknown, SessionExpired } from '../../../src/node/err
 import type { SessionToken } from '../../../src/node/sessions/session-token.ts';
 import { spec } from './one-register.ts';
 
-type Answer = { readonly afterMs: number; readonly error?: Error } | 'silence';
+type Answer = { readonly afterMs: number; readonly error?: Error } | 'no-response';
 
-/** One client that writes in sessions, at replicas that answer as told. */
+/** Starts one client that writes in sessions, against fake replicas that give the scripted answers. */
 function world(
   answer: (attempt: number, token: SessionToken) => Answer,
   opening: (attempt: number) => Answer = () => ({ afterMs: 1 }),
@@ -22,7 +22,7 @@ function world(
   let openings = 0;
   const reply = <T>(given: Answer, value: T): Promise<T> =>
     new Promise((resolve, reject) => {
-      if (given === 'silence') return;
+      if (given === 'no-response') return;
       const { error } = given;
       simulation.schedule(given.afterMs * 1000, 'answer', () => (error ? reject(error) : resolve(value)));
     });
@@ -41,7 +41,7 @@ function world(
     target: {
       replicas: () => ['n1', 'n2', 'n3'],
       propose: () => Promise.reject(new Error('not in a session')),
-      read: () => Promise.reject(new Error('nothing reads')),
+      read: () => Promise.reject(new Error('unexpected read')),
       openSession: (replica) => {
         openings += 1;
         sent.push(`${replica} open`);
@@ -63,13 +63,13 @@ function world(
     clients,
     run: (ms: number) => simulation.run({ atUs: simulation.nowUs + ms * 1000 }),
     outcomes: () => clients.history.operations.map(({ outcome }) => outcome?.kind ?? 'running'),
-    /** Without the replica, which is chosen by chance at first. */
+    /** The requests without the replica id, because the first replica is chosen at random. */
     lines: () => sent.map((line) => line.slice(3)),
   };
 }
 
 describe('a client with a session', () => {
-  it('opens it once, and counts its writes', async () => {
+  it('opens the session once, and numbers its writes consecutively', async () => {
     const { run, lines, outcomes } = world(() => ({ afterMs: 5 }));
     await run(400);
     expect(lines().slice(0, 4)).toEqual([
@@ -83,29 +83,32 @@ describe('a client with a session', () => {
 
   it.each([
     ['an unknown outcome', { afterMs: 5, error: new OutcomeUnknown('?') } as const],
-    ['no answer at all', 'silence' as const],
-  ])('retries after %s, elsewhere, under the same sequence, until there is an answer', async (_what, bad) => {
-    const { run, sent, lines, outcomes } = world((attempt) => (attempt <= 3 ? bad : { afterMs: 5 }));
-    await run(1000);
-    expect(lines().slice(1, 6)).toEqual([
-      'session 1 new 1 value 1',
-      'session 1 retry 1 value 1',
-      'session 1 retry 1 value 1',
-      'session 1 retry 1 value 1',
-      'session 1 new 2 value 2',
-    ]);
-    expect(new Set(sent.slice(1, 4).map((line) => line.slice(0, 2))).size).toBe(3);
-    expect(outcomes()[0]).toBe('ok');
-  });
+    ['no response', 'no-response' as const],
+  ])(
+    'retries after %s at the next replica with the same sequence number, until it gets a response',
+    async (_what, bad) => {
+      const { run, sent, lines, outcomes } = world((attempt) => (attempt <= 3 ? bad : { afterMs: 5 }));
+      await run(1000);
+      expect(lines().slice(1, 6)).toEqual([
+        'session 1 new 1 value 1',
+        'session 1 retry 1 value 1',
+        'session 1 retry 1 value 1',
+        'session 1 retry 1 value 1',
+        'session 1 new 2 value 2',
+      ]);
+      expect(new Set(sent.slice(1, 4).map((line) => line.slice(0, 2))).size).toBe(3);
+      expect(outcomes()[0]).toBe('ok');
+    },
+  );
 
-  it('proposes anew, under the same sequence, what surely had no effect', async () => {
+  it('resends a write that definitely had no effect as a new write with the same sequence number', async () => {
     const refusal = { afterMs: 1, error: new NotLeader(null) };
     const { run, lines } = world((attempt) => (attempt <= 2 ? refusal : { afterMs: 5 }));
     await run(250);
     expect(lines().slice(1, 4)).toEqual(Array(3).fill('session 1 new 1 value 1'));
   });
 
-  it('opens another when it expired: what surely was not applied goes on there, what may have been is unknown', async () => {
+  it('opens a new session after expiry, resends a write that definitely had no effect, and records any other as unknown', async () => {
     const gone = (isOnly: boolean) => ({
       afterMs: 1,
       error: new SessionExpired('session-gone', 'so', isOnly),
@@ -120,7 +123,7 @@ describe('a client with a session', () => {
     expect(harmless.outcomes()[0]).toBe('ok');
 
     const doubtful = world((attempt) =>
-      attempt === 1 ? 'silence' : attempt === 2 ? gone(false) : { afterMs: 5 },
+      attempt === 1 ? 'no-response' : attempt === 2 ? gone(false) : { afterMs: 5 },
     );
     await doubtful.run(800);
     expect(doubtful.lines().slice(1, 5)).toEqual([
@@ -132,12 +135,12 @@ describe('a client with a session', () => {
     expect(doubtful.outcomes().slice(0, 2)).toEqual(['unknown', 'ok']);
   });
 
-  it('tries to open one until it has one; the write was not sent meanwhile', async () => {
+  it('retries opening the session until it succeeds, and sends no write before that', async () => {
     const { run, lines, outcomes } = world(
       () => ({ afterMs: 5 }),
       (opening) =>
         opening === 1
-          ? 'silence'
+          ? 'no-response'
           : opening === 2
             ? { afterMs: 1, error: new OutcomeUnknown('?') }
             : { afterMs: 1 },
@@ -147,8 +150,8 @@ describe('a client with a session', () => {
     expect(outcomes()[0]).toBe('ok');
   });
 
-  it('gives up one timeout after it was stopped: unknown what was sent, failed what never was', async () => {
-    const sent = world(() => 'silence');
+  it('gives up one timeout after stop(), and records a sent write as unknown and an unsent one as failed', async () => {
+    const sent = world(() => 'no-response');
     await sent.run(150);
     const stopped = sent.clients.stop();
     await sent.run(250);
@@ -157,7 +160,7 @@ describe('a client with a session', () => {
 
     const unsent = world(
       () => ({ afterMs: 5 }),
-      () => 'silence',
+      () => 'no-response',
     );
     await unsent.run(150);
     const alsoStopped = unsent.clients.stop();

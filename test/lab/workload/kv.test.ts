@@ -24,7 +24,7 @@ function machineAfter(commands: readonly KvCommand[]): KvStateMachine {
   return machine;
 }
 
-test('it is a map, with a compare-and-set that tells whether it swapped', () => {
+test('the key-value state machine behaves like a map, and its compare-and-set reports whether it swapped', () => {
   fc.assert(
     fc.property(fc.array(command, { maxLength: 30 }), (commands) => {
       const machine = new KvStateMachine();
@@ -45,7 +45,7 @@ test('it is a map, with a compare-and-set that tells whether it swapped', () => 
   );
 });
 
-test('equal commands give equal digests, and any difference shows for good', () => {
+test('equal command sequences give equal digests, and changing or omitting a command changes the digest', () => {
   fc.assert(
     fc.property(fc.array(command, { minLength: 1, maxLength: 20 }), fc.nat(), (commands, chosen) => {
       const digest = machineAfter(commands).digest;
@@ -65,7 +65,7 @@ const piecesOf = async function* (bytes: Uint8Array, size: number): AsyncIterabl
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 };
 
-test('a map restored from a snapshot goes on as the one that was never away', async () => {
+test('a map restored from a snapshot behaves exactly like the original', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(command, { maxLength: 20 }),
@@ -89,7 +89,7 @@ test('a map restored from a snapshot goes on as the one that was never away', as
   );
 });
 
-test('the digest of the content tells what a map holds, and not how that came about', () => {
+test("the content digest depends on the map's contents, and not on the commands that produced them", () => {
   fc.assert(
     fc.property(fc.array(command, { maxLength: 20 }), (commands) => {
       const machine = machineAfter(commands);
@@ -111,7 +111,7 @@ test('the digest of the content tells what a map holds, and not how that came ab
   );
 });
 
-test('a restored map tells what came in the snapshot, whatever the head of that says', async () => {
+test("a restored map computes its content digest from the snapshot's pairs, not from its header", async () => {
   const contentOf = async (...lines: readonly string[]): Promise<number> => {
     const machine = new KvStateMachine();
     const head = JSON.stringify({ appliedIndex: 2, high: 1, low: 1, keys: lines.length });
@@ -125,7 +125,7 @@ test('a restored map tells what came in the snapshot, whatever the head of that 
   expect(await contentOf('["a",2]', '["b",1]')).not.toBe(whole);
 });
 
-test('a snapshot is the state as of its call, in bytes that do not tell of the order of keys', () => {
+test('a snapshot captures the state at the time of the call, and its bytes do not depend on the order of insertion', () => {
   const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
   const filled = (order: readonly string[]): KvStateMachine => {
     const machine = new KvStateMachine();
@@ -149,11 +149,14 @@ test('a snapshot is the state as of its call, in bytes that do not tell of the o
 });
 
 test.each([
-  ['nothing', ''],
-  ['a missing key', '{"appliedIndex":1,"high":1,"low":1,"keys":2}\n["a",1]\n'],
-  ['a line cut short', '{"appliedIndex":1,"high":1,"low":1,"keys":1}\n["a",1]'],
-  ['a value that is no number', '{"appliedIndex":1,"high":1,"low":1,"keys":1}\n["a","1"]\n'],
-])('%s is no snapshot, and leaves the map as it was', async (_name, text) => {
+  ['empty input', ''],
+  ['a snapshot with a missing key', '{"appliedIndex":1,"high":1,"low":1,"keys":2}\n["a",1]\n'],
+  ['a snapshot with a truncated line', '{"appliedIndex":1,"high":1,"low":1,"keys":1}\n["a",1]'],
+  [
+    'a snapshot with a value that is not a number',
+    '{"appliedIndex":1,"high":1,"low":1,"keys":1}\n["a","1"]\n',
+  ],
+])('restoring %s fails, and leaves the map unchanged', async (_name, text) => {
   const machine = machineAfter([{ kind: 'write', key: 'a', value: 7 }]);
   await expect(machine.restore(piecesOf(Buffer.from(text), 10))).rejects.toThrow();
   expect(machine.query({ kind: 'read', key: 'a' })).toEqual({ kind: 'read', value: 7 });
@@ -178,17 +181,17 @@ test('bytes that differ in one bit have different digests', () => {
 });
 
 test.each([
-  ['nothing', null],
+  ['null', null],
   ['a read', { kind: 'read', key: 'k' }],
-  ['no key', { kind: 'write', value: 1 }],
-  ['a fraction', { kind: 'write', key: 'k', value: 1.5 }],
-  ['text for a value', { kind: 'write', key: 'k', value: '1' }],
-  ['a compare-and-set that expects nothing it could say', { kind: 'cas', key: 'k', value: 1 }],
-])('%s is no command, and is not applied', (_name, what) => {
+  ['a write without a key', { kind: 'write', value: 1 }],
+  ['a write of a fractional value', { kind: 'write', key: 'k', value: 1.5 }],
+  ['a write of a string value', { kind: 'write', key: 'k', value: '1' }],
+  ['a compare-and-set without an expected value', { kind: 'cas', key: 'k', value: 1 }],
+])('%s is not a valid command, and is not applied', (_name, what) => {
   expect(isKvCommand(what)).toBe(false);
   const machine = new KvStateMachine();
   expect(() => machine.apply(what as KvCommand, { index: 3, term: 2 })).toThrow(
-    /^entry 3 of term 2 is no command of the key-value workload/,
+    /^entry 3 of term 2 is not a command of the key-value workload/,
   );
   expect(machine.appliedIndex).toBe(0);
 });

@@ -22,11 +22,11 @@ export const spec: WorkloadSpec = {
   overload: null,
 };
 
-/** What became of one attempt: an answer after so many milliseconds, an error, or silence. */
+/** The scripted outcome of one attempt: a result or an error after `afterMs`, or no response at all. */
 export type Answer =
   | { readonly afterMs: number }
   | { readonly afterMs: number; readonly error: Error; readonly applied?: boolean }
-  | 'silence';
+  | 'no-response';
 
 export interface Attempt {
   readonly atMs: number;
@@ -37,8 +37,9 @@ export interface Attempt {
 }
 
 /**
- * Clients of one true copy that pretends to be three replicas. `answer` decides on each attempt; what is
- * answered without an error, or `applied` with one, takes effect when the answer is given.
+ * Runs the clients against a single unreplicated map that poses as three replicas. `answer` decides the
+ * outcome of each attempt. An attempt takes effect at the time of its response if it succeeds, or if it fails
+ * with `applied` set.
  */
 export class OneRegister {
   readonly simulation: Simulation;
@@ -57,7 +58,7 @@ export class OneRegister {
     const serve = (attempt: Attempt): Promise<KvResult> => {
       this.attempts.push(attempt);
       const given = answer(attempt, this.attempts.length);
-      if (given === 'silence') return new Promise(() => {});
+      if (given === 'no-response') return new Promise(() => {});
       return new Promise((resolve, reject) => {
         this.simulation.schedule(given.afterMs * 1000, 'answer', () => {
           const failed = 'error' in given;

@@ -9,7 +9,7 @@ const configuration = (...ids: string[]) => ({
   learners: [],
 });
 
-it('a member that moved is looked for where it was by whoever missed that', () => {
+it("a replica that missed a member's change of address does not know its current address", () => {
   const view = new GroupView({
     machineIds: ['n1', 'n2', 'n3'],
     founders: ['n1', 'n2', 'n3'],
@@ -33,7 +33,7 @@ it('a member that moved is looked for where it was by whoever missed that', () =
   expect(view.looksFor('n3', moved)).toBe(true);
 });
 
-it('a leader that left itself out may be needed until that is committed: nobody else may know', () => {
+it('a leader that removes itself is still needed until the removal is committed', () => {
   const view = new GroupView({
     machineIds: ['n1', 'n2'],
     founders: ['n1'],

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
-it('who is to leave is started again after a crash as long as it is a member: the change may need it', async () => {
+it('a replica that crashes while it is being removed is restarted, because the change may need it', async () => {
   const text = `
 cluster: {replicas: 1, spares: 1}
 disk: {latency: 1ms..20ms}
@@ -15,7 +15,7 @@ timeline:
     seed: 1,
   });
   expect(violation).toBeNull();
-  // The crash struck in the middle of the change.
+  // The crash happened during the membership change.
   const [change, crash] = injections;
   expect(change?.what).toBe('membership: replace n1 by n2');
   expect(change?.healedAtMs).toBeGreaterThan(crash?.healedAtMs ?? Number.POSITIVE_INFINITY);

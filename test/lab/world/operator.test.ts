@@ -24,7 +24,10 @@ const joint: Configuration = { ...four, outgoing: three.voters };
 const refused = (reason: MembershipRefused['reason']) => (): Promise<never> =>
   Promise.reject(new MembershipRefused(reason, reason));
 
-/** A cluster that answers each question as told, one after another, and becomes `four` when it says so. */
+/**
+ * Runs an operator against a fake cluster that gives the scripted answers in order. Its configuration changes
+ * to `four` when an answer calls `applyChange`.
+ */
 async function operate(
   answers: readonly (() => Promise<Configuration> | null)[],
   withinMs = 20_000,
@@ -55,7 +58,7 @@ async function operate(
     late: (sentence) => late.push(sentence),
     wrong: (sentence) => wrong.push(sentence),
   });
-  /** It says so, too. */
+  /** Applies and commits the change, and returns the new configuration as the answer. */
   const become = async (): Promise<Configuration> => {
     settled = four;
     commitIndex = 5;
@@ -74,29 +77,29 @@ async function operate(
 }
 
 describe('the operator', () => {
-  it('is done when the cluster says so and it is so', async () => {
+  it('finishes when the leader reports success and the change is committed', async () => {
     const world = await operate([async () => world.become()]);
     await world.run();
     expect([world.asked, world.late, world.wrong, world.overAtMs()]).toEqual([['n1'], [], [], 0]);
   });
 
-  it('asks again after a refusal, and when nobody listens', async () => {
+  it('retries after a temporary refusal, and when the leader cannot be reached', async () => {
     const world = await operate([refused('change-in-progress'), () => null, async () => world.become()]);
     await world.run();
     expect([world.asked.length, world.late, world.overAtMs()]).toEqual([3, [], 200]);
   });
 
-  it('asks again when no answer comes, and hears no late one', async () => {
+  it('retries when a request gets no response in time', async () => {
     const world = await operate([() => new Promise(() => {}), async () => world.become()]);
     await world.run();
     expect([world.asked.length, world.overAtMs()]).toEqual([2, 5_100]);
   });
 
-  it('looks first whether a change of unknown outcome has come about', async () => {
+  it('does not repeat a change of unknown outcome if the configuration shows that it was applied', async () => {
     const world = await operate([
       () => {
         void world.become();
-        return Promise.reject(new OutcomeUnknown('nobody knows'));
+        return Promise.reject(new OutcomeUnknown('no response'));
       },
     ]);
     await world.run();
@@ -104,19 +107,29 @@ describe('the operator', () => {
   });
 
   it.each<[string, Configuration, string]>([
-    ['another configuration', three, '1.1, which is not what was asked for'],
-    ['one on its way', joint, '5.1, which is not what was asked for'],
-    ['one that is not committed', four, '5.1, though it knows of no commitment after entry 4'],
-    ['one of another term', votersOf('1.2', 'n4'), '1.2, though it goes by 1.1'],
-    ['one that it does not go by', votersOf('3.1', 'n4'), '3.1, though it goes by 1.1'],
-  ])('does not take %s for an answer', async (_name, answer, lie) => {
+    ['a configuration without the change', three, '1.1, which does not contain the requested change'],
+    ['a joint configuration', joint, '5.1, which does not contain the requested change'],
+    ['an uncommitted configuration', four, '5.1, although its commit index is only 4'],
+    [
+      'a configuration from another term',
+      votersOf('1.2', 'n4'),
+      '1.2, although its current configuration is 1.1',
+    ],
+    [
+      'a configuration that the leader does not have',
+      votersOf('3.1', 'n4'),
+      '3.1, although its current configuration is 1.1',
+    ],
+  ])('reports a wrong answer if the leader returns %s', async (_name, answer, lie) => {
     const world = await operate([async () => answer, async () => world.become()]);
     await world.run();
-    expect(world.wrong).toEqual([`asked to add n4, n1 said that it is so, with configuration ${lie}`]);
+    expect(world.wrong).toEqual([
+      `the operator asked to add n4, and n1 reported success with configuration ${lie}`,
+    ]);
     expect([world.asked.length, world.late, world.overAtMs()]).toEqual([1, [], 0]);
   });
 
-  it('does not put up with a refusal for no reason that passes', async () => {
+  it('reports a wrong answer if the leader refuses a valid change for a permanent reason', async () => {
     const failed = (): Promise<never> => Promise.reject(new RangeError('no such thing'));
     for (const [answer, said] of [
       [refused('retired'), 'the membership is not changed: retired'],
@@ -125,13 +138,13 @@ describe('the operator', () => {
     ] as const) {
       const world = await operate([answer, async () => world.become()]);
       await world.run();
-      expect(world.wrong).toEqual([`asked to add n4, n1 said: ${said}`]);
+      expect(world.wrong).toEqual([`the operator asked to add n4, and n1 answered: ${said}`]);
       expect([world.asked.length, world.late, world.overAtMs()]).toEqual([1, [], 0]);
     }
   });
 
-  it('is told that it is so already only when it may have asked with success', async () => {
-    const unknown = (): Promise<never> => Promise.reject(new OutcomeUnknown('nobody knows'));
+  it('accepts an already-member refusal only if an earlier attempt may have succeeded', async () => {
+    const unknown = (): Promise<never> => Promise.reject(new OutcomeUnknown('no response'));
     const aborted = (): Promise<never> => Promise.reject(new MembershipAborted('as it was'));
     const saidAfter = async (first: () => Promise<never>): Promise<readonly [number, readonly string[]]> => {
       const world = await operate([first, refused('already-member'), async () => world.become()]);
@@ -141,11 +154,11 @@ describe('the operator', () => {
     expect(await saidAfter(unknown)).toEqual([3, []]);
     expect(await saidAfter(aborted)).toEqual([
       2,
-      ['asked to add n4, n1 said: the membership is not changed: already-member'],
+      ['the operator asked to add n4, and n1 answered: the membership is not changed: already-member'],
     ]);
   });
 
-  it('lets go of a change for a membership that came to nothing', async () => {
+  it('abandons a change that was planned against a configuration that has since been discarded', async () => {
     const wrongOf = async (change: OrderedChange): Promise<readonly string[]> => {
       const world = await operate([refused('unknown-member')], 20_000, change);
       await world.run();
@@ -161,38 +174,53 @@ describe('the operator', () => {
     });
     await world.run();
     expect(world.wrong).toEqual([]);
-    // n1 was to leave for it, and does not: nobody may end its process.
+    // n1 was to be replaced but remains a member, so its process must not be stopped.
     expect(world.stays()).toBe(three);
   });
 
-  it('gives up when it takes too long, and says why', async () => {
+  it('gives up after the time limit, and reports the last answer', async () => {
     const refusing = Array.from({ length: 9 }, () => refused('term-not-committed'));
     const world = await operate(refusing, 500);
     await world.run();
     expect(world.late).toEqual([
-      'within 500 ms after 0 ms the membership did not become what was asked for (add n4): n1 said: the membership is not changed: term-not-committed',
+      'the membership change (add n4) requested at 0 ms did not complete within 500 ms: n1 answered: the membership is not changed: term-not-committed',
     ]);
     expect([world.asked.length, world.overAtMs()]).toEqual([5, 500]);
   });
 });
 
-describe('a change is so when', () => {
+describe('whether a configuration reflects a membership change', () => {
   const learning: Configuration = { ...three, learners: votersOf('1.1', 'n4').voters };
   it.each<[string, OrderedChange, Configuration, boolean]>([
-    ['the added one votes', addN4, four, true],
-    ['not while the change is under way', addN4, joint, false],
-    ['not while it learns', addN4, learning, false],
-    ['the added learner learns', { ...nothing, addLearners: ['n4'] }, learning, true],
-    ['not while it is a stranger', { ...nothing, addLearners: ['n4'] }, three, false],
-    ['the promoted one votes', { ...nothing, promote: ['n4'] }, four, true],
-    ['not while it still learns', { ...nothing, promote: ['n4'] }, learning, false],
-    ['the demoted one learns', { ...nothing, demote: ['n4'] }, learning, true],
-    ['not while it still votes', { ...nothing, demote: ['n4'] }, four, false],
-    ['the removed one is gone', { ...nothing, remove: ['n4'] }, three, true],
-    ['not while it learns', { ...nothing, remove: ['n4'] }, learning, false],
-    ['one took the place of the other', { ...nothing, replace: [{ id: 'n5', by: 'n4' }] }, four, true],
-    ['not while both are there', { ...nothing, replace: [{ id: 'n1', by: 'n4' }] }, four, false],
-    ['not while neither is', { ...nothing, replace: [{ id: 'n5', by: 'n4' }] }, three, false],
+    ['add: yes if the member is a voter', addN4, four, true],
+    ['add: no while the configuration is joint', addN4, joint, false],
+    ['add: no while the member is a learner', addN4, learning, false],
+    ['add a learner: yes if the member is a learner', { ...nothing, addLearners: ['n4'] }, learning, true],
+    ['add a learner: no while the member is not listed', { ...nothing, addLearners: ['n4'] }, three, false],
+    ['promote: yes if the member is a voter', { ...nothing, promote: ['n4'] }, four, true],
+    ['promote: no while the member is still a learner', { ...nothing, promote: ['n4'] }, learning, false],
+    ['demote: yes if the member is a learner', { ...nothing, demote: ['n4'] }, learning, true],
+    ['demote: no while the member is still a voter', { ...nothing, demote: ['n4'] }, four, false],
+    ['remove: yes if the member is not listed', { ...nothing, remove: ['n4'] }, three, true],
+    ['remove: no while the member is a learner', { ...nothing, remove: ['n4'] }, learning, false],
+    [
+      'replace: yes if only the new member is listed',
+      { ...nothing, replace: [{ id: 'n5', by: 'n4' }] },
+      four,
+      true,
+    ],
+    [
+      'replace: no while both members are listed',
+      { ...nothing, replace: [{ id: 'n1', by: 'n4' }] },
+      four,
+      false,
+    ],
+    [
+      'replace: no while neither member is listed',
+      { ...nothing, replace: [{ id: 'n5', by: 'n4' }] },
+      three,
+      false,
+    ],
   ])('%s', (_name, change, configuration, so) => {
     expect(isSo(change, configuration)).toBe(so);
   });

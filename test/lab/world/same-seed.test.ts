@@ -17,7 +17,7 @@ timeline:
 `;
 const build = fileURLToPath(new URL('../../../dist', import.meta.url));
 
-/** As the built program does it, in a thread of its own. */
+/** Runs the scenario with the compiled lab, in a worker thread. */
 const program = `
   const { parentPort, workerData: { build, text } } = require('node:worker_threads');
   (async () => {
@@ -35,7 +35,7 @@ it('the same seed gives the same run in a worker and in the main thread', async 
   await worker.terminate();
 });
 
-it('and whoever looks on', async () => {
+it("an observer does not change a run's digest", async () => {
   const scenario = parseScenario({ text, file: 'main.yaml' });
   const { digest, injections } = await runScenario(scenario, { seed: 7 });
   expect(injections).toHaveLength(3);

@@ -7,7 +7,7 @@ import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
 const scenario = (text: string): Scenario => parseScenario({ file: 'situations.yaml', text });
 
-/** Ten seconds under load. */
+/** Runs a cluster under load for ten seconds. */
 async function played(text: string) {
   const seen: WorldObservation[] = [];
   const checked = new CheckedCluster({
@@ -24,7 +24,7 @@ async function played(text: string) {
   return { checked, baseMs, seen, operations: checked.clients.history.operations };
 }
 
-/** How often followers asked their leader whether they may answer a read. */
+/** Counts the ReadIndex requests that followers sent to their leader. */
 const asked = (seen: readonly WorldObservation[]): number =>
   seen.filter(
     (world) =>
@@ -33,12 +33,12 @@ const asked = (seen: readonly WorldObservation[]): number =>
       world.observation.envelope.message.kind === 'ReadIndexRequest',
   ).length;
 
-it('clients read at each replica in turn where they are told to', async () => {
+it('with `reads-at: each`, clients read at each replica in turn', async () => {
   expect(asked((await played('')).seen)).toBeLessThan(10);
   expect(asked((await played('workload: {reads-at: each}')).seen)).toBeGreaterThan(100);
 });
 
-it('in a quiet time nobody writes, and afterwards they do', async () => {
+it('clients do not write during quiet periods, and write again afterwards', async () => {
   const { operations, baseMs } = await played('workload: {quiet: {at: 2s, for: 1s, every: 3s}}');
   const writtenIn = (fromMs: number, toMs: number): number =>
     operations.filter(
@@ -49,7 +49,7 @@ it('in a quiet time nobody writes, and afterwards they do', async () => {
   expect(Math.min(writtenIn(0, 2_000), writtenIn(3_000, 5_000), writtenIn(6_000, 8_000))).toBeGreaterThan(50);
 });
 
-it('members come in though each commit takes longer than an election timeout', async () => {
+it('members can be added even though each commit takes longer than an election timeout', async () => {
   const text = `
 duration: 12s
 workload: {operations-per-second: 10, timeout: 5s}
@@ -61,19 +61,20 @@ expect: {membership-within: 7s}`;
   expect((await runScenario(scenario(text), { seed: 4 })).violation).toBeNull();
 });
 
-it('a burst of writes stands open when its fault strikes', async () => {
+it('a burst of writes is still in flight when its fault is injected', async () => {
   const { violation, operations, injections } = await runScenario(
     scenario('duration: 8s\ntimeline: [{at: 2s, for: 3s, burst: 200, partition: leader}]'),
     { seed: 4 },
   );
   expect(violation).toBeNull();
   expect(operations.attempted).toBeGreaterThan(700);
-  // Most of them are still in doubt when their time is up: the leader had them, and nobody heard of it.
+  // Most of the writes time out with an unknown outcome: the leader had appended them when it was
+  // partitioned.
   expect(operations.unknown).toBeGreaterThan(100);
   expect(injections[0]?.atMs).toBeGreaterThan(2_000);
 });
 
-it('followers lead when an operator hands over to them, and the old leader steps down', async () => {
+it('each leadership transfer to a follower results in a new leader', async () => {
   const { violation, leaders } = await runScenario(
     scenario('duration: 8s\ntimeline: [{at: 1s, every: 1s, times: 6, hand-over: one follower}]'),
     { seed: 4 },
@@ -82,7 +83,7 @@ it('followers lead when an operator hands over to them, and the old leader steps
   expect(leaders).toHaveLength(7);
 });
 
-it("an operator's changes of metadata come about", async () => {
+it("the operator's changes to member metadata complete", async () => {
   const { violation, injections } = await runScenario(
     scenario(
       'duration: 8s\ntimeline: [{at: 1s, membership: {update: all}}, {at: 3s, membership: {update: n2}}]',
@@ -96,7 +97,7 @@ it("an operator's changes of metadata come about", async () => {
   ]);
 });
 
-it('a slow state machine answers late, and reads wait for it', async () => {
+it('a slow state machine delays every write by at least its latency', async () => {
   const { operations } = await played(
     'cluster: {apply-latency: 30ms}\nworkload: {operations-per-second: 20, reads-at: each}',
   );
@@ -110,15 +111,15 @@ it.each([
   ['hangs', '{at: 2s, for: 15s, state-machine: {on: leader, hang: true}}'],
   ['is slow', '{at: 2s, for: 5s, state-machine: {on: leader, latency: 100ms}}'],
   ['throws', '{at: 2s, state-machine: {on: leader, throw: 3}}'],
-])('a cluster outlives a state machine that %s', async (_how, step) => {
+])('a cluster survives a state machine that %s', async (_how, step) => {
   const { violation, injections } = await runScenario(scenario(`duration: 20s\ntimeline: [${step}]`), {
     seed: 4,
   });
   expect(violation).toBeNull();
-  expect(injections[0]?.what).toMatch(/^state machine: that of n\d /);
+  expect(injections[0]?.what).toMatch(/^state machine: n\d /);
 });
 
-it('the disk that alone holds how a cluster was founded does not rot, and the run says so', async () => {
+it('bit rot is skipped while one disk holds the only copy of the bootstrap entry, and the run is undecided', async () => {
   const { violation, operations } = await runScenario(
     scenario(`
 duration: 8s

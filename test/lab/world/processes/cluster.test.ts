@@ -28,32 +28,32 @@ function started(folder: string, ...words: string[]) {
   return runner;
 }
 
-/** Folders of runs, and processes that were started for them. */
+/** Lists the run directories that remain in `folder`. */
 const left = (folder: string) => readdirSync(folder).filter((name) => name.startsWith('kontiki-run-'));
 
-it('a cluster of processes lives through a partition, a power cut and a new member', async () => {
+it('a cluster of real processes survives a partition, a power loss and the addition of a member', async () => {
   const folder = temporaryFolder();
   const json = join(folder, 'results.json');
   const runner = started(folder, '--json', json);
   const [code] = await once(runner, 'exit');
   const { results } = JSON.parse(readFileSync(json, 'utf8')) as { results: RunResult[] };
   const [result] = results;
-  if (!result) throw new Error('nothing was run');
+  if (!result) throw new Error('the results file contains no run');
   expect(result.injections.map(({ what }) => what.split(':')[0])).toEqual([
     'partition',
     'power cut',
     'membership',
   ]);
   expect(result.operations.acknowledged).toBeGreaterThan(100);
-  // Beside all other tests the machine may have no time for what has a bound.
+  // With other tests running, the host may be too busy to meet the scenario's time limits.
   if (result.violation !== null) expect(result.violation).toMatchObject({ undecided: true });
   expect([code, left(folder)]).toEqual(result.violation === null ? [0, []] : [4, [expect.any(String)]]);
 });
 
-it('the log of a replica with another build is bounded like any other', async () => {
+it('the log size limit is also checked for replicas that run another build', async () => {
   const folder = temporaryFolder();
   const root = join(import.meta.dirname, '../../../..');
-  // There it finds the same packages.
+  // Put the build inside the project, so that it resolves the same packages.
   const parent = join(root, '.kontiki');
   mkdirSync(parent, { recursive: true });
   const build = mkdtempSync(join(parent, 'build-'));
@@ -80,10 +80,10 @@ it('the log of a replica with another build is bounded like any other', async ()
   }
 });
 
-it('a runner that is killed leaves no process and no folder', async () => {
+it("the run's directory is removed after the runner is killed", async () => {
   const folder = temporaryFolder();
   const runner = started(folder);
-  // Its replicas write down what they do.
+  // Wait until a replica has created its record file.
   const records = () => left(folder).flatMap((run) => readdirSync(join(folder, run, 'n1')));
   await expect
     .poll(() => left(folder).length > 0 && records().includes('record-1'), { timeout: 30_000 })

@@ -15,7 +15,7 @@ async function machine() {
   return { directory, troubles, door, file };
 }
 
-it('fails as often as it is told, and says so each time', async () => {
+it('a failing disk fails the requested number of operations, and reports each failure', async () => {
   const { troubles, file } = await machine();
   let struck = 0;
   troubles.failNext('sync', 2, () => {
@@ -27,7 +27,7 @@ it('fails as often as it is told, and says so each time', async () => {
   expect([struck, await file.size()]).toEqual([2, 3]);
 });
 
-it('answers nobody while it hangs, and everybody after it', async () => {
+it('a hung disk completes no write until the hang ends', async () => {
   const { troubles, file } = await machine();
   const goOn = troubles.hang();
   let isAnswered = false;
@@ -41,7 +41,7 @@ it('answers nobody while it hangs, and everybody after it', async () => {
   expect(await file.size()).toBe(3);
 });
 
-it('has room for so many bytes, and tells how many are left', async () => {
+it('a full disk accepts writes up to its capacity, and reports its free space', async () => {
   const { directory, troubles, door, file } = await machine();
   await file.append(new Uint8Array(10));
   let struck = 0;

@@ -6,7 +6,7 @@ import { expect, it, vi } from 'vitest';
 
 const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/world/processes/guardian-program.js');
 
-it('a folder that somebody still makes after its run was killed goes as well', async () => {
+it("the watchdog also removes a run's directory that is recreated after the runner died", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-guardian-'));
   const guardian = spawn(process.execPath, [PROGRAM, folder]);
   const isGone = (): void => expect(existsSync(folder)).toBe(false);

@@ -12,7 +12,7 @@ function machine() {
   return { setter, clock, pass: (ms: number) => (time.ms += ms) };
 }
 
-it('runs at the rate that it is bent to, and at the true one after it', () => {
+it("a machine's clock runs at an overridden rate, and at the true rate once the override ends", () => {
   const { setter, clock, pass } = machine();
   pass(1_000);
   const end = setter.bend(0.5);
@@ -23,7 +23,7 @@ it('runs at the rate that it is bent to, and at the true one after it', () => {
   expect([clock.now(), setter.isTrue]).toEqual([2_500, true]);
 });
 
-it('is set forwards and backwards, both clocks together', () => {
+it('a jump in either direction moves the monotonic clock and the wall clock together', () => {
   const { setter, clock, pass } = machine();
   const apart = clock.wall() - clock.now();
   setter.jump(5_000);
@@ -34,7 +34,7 @@ it('is set forwards and backwards, both clocks together', () => {
   expect([clock.now(), clock.wall() - clock.now()]).toEqual([5_000, apart]);
 });
 
-it('stood still while the machine slept, and the wall clock shows the true time after it, at the first look', () => {
+it('a suspend stops the monotonic clock, and the first read afterwards shows the true wall time', () => {
   const { setter, clock, pass } = machine();
   pass(1_000);
   const wall = clock.wall();
@@ -45,13 +45,13 @@ it('stood still while the machine slept, and the wall clock shows the true time 
   expect(clock.wall() - wall).toBe(60_000);
 });
 
-it('fires timers by its own time, also by one that changes while they wait', async () => {
+it("a pending timer fires earlier when the machine's clock jumps forwards", async () => {
   const path = join(temporaryFolder(), 'clock');
   const setter = new ClockSetter(path, () => performance.now());
   const clock = new MachineClock(path, () => performance.now());
   const beganAt = performance.now();
   const fired = new Promise((resolve) => clock.setTimer(60_000, () => resolve(performance.now() - beganAt)));
-  clock.clearTimer(clock.setTimer(1, () => expect.unreachable('it was cleared')));
+  clock.clearTimer(clock.setTimer(1, () => expect.unreachable('a cleared timer fired')));
   setter.jump(59_990);
   clock.changed();
   expect(await fired).toBeLessThan(50_000);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { observationOf, recorded } from '../../../../lab/world/processes/observation-record.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 
-it('a process writes down the configurations by which its leader may have committed in the same step', () => {
+it('a recorded step keeps the last committed configuration and all later ones', () => {
   const written = (commitIndex: number): unknown => {
     const configurations = [1, 5, 9, 12].map((index) => ({ index }));
     const state = { configurations, commitIndex, unissued: null, options: { clockDriftMaxRatio: null } };

@@ -4,12 +4,12 @@ import { ProxiedLinks } from '../../../../lab/world/processes/proxied-links.ts';
 import { SimulatedRandom } from '../../../../lab/world/simulated/random.ts';
 import { Caller, served, upstream } from '../../toxiproxy/bench.ts';
 
-/** n1 is connected with n2, which hears what it says. */
+/** Connects n1 through its proxy to an echo server that acts as n2. */
 async function connected() {
   const { toxiproxy, ask } = await served();
   const failures: unknown[] = [];
   const links = new ProxiedLinks({
-    // As a browser shows it.
+    // The trailing slash is what a user would copy from a browser.
     url: `${toxiproxy.url}/`,
     prefix: '',
     made: () => {},
@@ -29,7 +29,7 @@ async function connected() {
   return { links, caller, die: () => sockets[0]?.destroy(), ask, toxiproxy, failures };
 }
 
-it('nobody is told that a machine without power is gone, until its silence ends', async () => {
+it("a peer does not see a connection close while the machine's disconnects are hidden, as after a power loss", async () => {
   const { links, caller, die } = await connected();
   await links.silence('n2', true);
   die();
@@ -43,13 +43,13 @@ it('nobody is told that a machine without power is gone, until its silence ends'
   await caller.ended;
 });
 
-it('the end of a process is told at once', async () => {
+it('a peer sees the connection close when a process dies', async () => {
   const { caller, die } = await connected();
   die();
   expect((await caller.ended).how).toBe('end');
 });
 
-it('a run is worth nothing on a server that somebody else resets, or that has ended', async () => {
+it('confirm() reports a failure if another client reset the Toxiproxy server, or if the server has stopped', async () => {
   const { links, ask, toxiproxy, failures } = await connected();
   links.cut([{ from: 'n1', to: 'n2' }]);
   await links.confirm();
@@ -60,10 +60,10 @@ it('a run is worth nothing on a server that somebody else resets, or that has en
   await links.confirm();
   const refusal = (why: string) =>
     expect.objectContaining({
-      name: 'PlaceRefused',
+      name: 'SandboxUnavailable',
       message: expect.stringMatching(
-        new RegExp(`^the Toxiproxy at ${toxiproxy.url} did not .*${why}.*: look whether`),
+        new RegExp(`^the Toxiproxy at ${toxiproxy.url} did not .*${why}.*: check that`),
       ),
     });
-  expect(failures).toEqual([refusal('the proxy n1-n2-0 is not as it was left'), refusal('fetch failed')]);
+  expect(failures).toEqual([refusal('the proxy n1-n2-0 was changed unexpectedly'), refusal('fetch failed')]);
 });

@@ -15,10 +15,10 @@ const judge = () =>
     stoodStill: () => false,
   });
 
-it('a run that shows nothing is put down to the machine only where that let a process wait meanwhile', () => {
-  const missed = { sentence: 'the fault of line 1 never struck', atMs: 12_000, withinMs: 10_000 };
+it('a missed fault is blamed on the host only if the host delayed a process for over a fifth of the time limit', () => {
+  const missed = { sentence: 'the fault on line 1 was never injected', atMs: 12_000, withinMs: 10_000 };
   const found = findNothingShown({ operations: [], fromMs: 0, toMs: 20_000, missed: [missed] });
-  if (found === null) throw new Error('a fault was missed');
+  if (found === null) throw new Error('expected a violation for the missed fault');
   const idle = judge();
   idle.withhold('n2', { fromMs: 0, toMs: 3_900 });
   expect(idle.excuse(found)).toBe(found);
@@ -27,7 +27,7 @@ it('a run that shows nothing is put down to the machine only where that let a pr
   expect(busy.excuse(found)).toMatchObject({
     withheld: true,
     sentence: expect.stringMatching(
-      /never struck; this machine let the process of n2 wait for 2100 ms of that$/,
+      /was never injected; the host did not schedule the process of n2 for 2100 ms of that time$/,
     ),
   });
 });

@@ -4,10 +4,10 @@ import { RunLog } from '../../../../lab/world/processes/run-log.ts';
 import { RunRecorder } from '../../../../lab/world/processes/run-record.ts';
 import { temporaryFolder } from '../../cli/test-machine.ts';
 
-/** What is read, in short: when, of whom. */
+/** Reads the log and summarizes each entry as its time and source. */
 function read(log: RunLog) {
   return [...log.read()].map((one) => {
-    if (one.by === 'runner') return `${one.atMs} told`;
+    if (one.by === 'runner') return `${one.atMs} runner`;
     return one.by === 'world'
       ? `${one.atMs} ${one.observation.replica} ${one.observation.kind}`
       : `${one.atMs} ${one.machine}`;
@@ -20,17 +20,17 @@ function writesAt(path: string, ...times: number[]) {
   for (atMs of times) recorder.see({ kind: 'persisted', writeId: { boot: 1, sequence: 1 } }, null);
 }
 
-it('what several processes wrote is read as one run', () => {
+it('the records of several processes are merged in time order', () => {
   const folder = temporaryFolder();
   const log = new RunLog();
   for (const machine of ['n1', 'n2']) log.begins(machine, join(folder, machine));
   writesAt(join(folder, 'n1'), 1, 4, 6);
   writesAt(join(folder, 'n2'), 2, 3, 7);
   log.tell(5, () => {});
-  expect(read(log)).toEqual(['1 n1', '2 n2', '3 n2', '4 n1', '5 told', '6 n1', '7 n2']);
+  expect(read(log)).toEqual(['1 n1', '2 n2', '3 n2', '4 n1', '5 runner', '6 n1', '7 n2']);
 });
 
-it('what a killed process still did comes before its end, and what rots comes at its time', () => {
+it("a killed process's last records are ordered before its crash, and bit rot is ordered by its own time", () => {
   const folder = temporaryFolder();
   const log = new RunLog();
   log.begins('n1', join(folder, 'first'));

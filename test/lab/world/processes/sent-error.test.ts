@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { arrivedError, sentError } from '../../../../lab/world/processes/sent-error.ts';
 import { MembershipRefused, NotLeader } from '../../../../src/node/errors.ts';
 
-it('an error arrives as one of its class, with all that it says', () => {
+it('an error keeps its class and properties when it is sent to another process', () => {
   const leader = { id: 'n2', address: 'there:1' };
   const there = (error: Error) => arrivedError(deserialize(serialize(sentError(error))));
   expect(there(new NotLeader(leader))).toBeInstanceOf(NotLeader);

@@ -13,7 +13,7 @@ function machine() {
   mkdirSync(directory);
   return {
     at: (name: string) => join(directory, name),
-    /** As a process that begins sees it. */
+    /** Returns the disk as a newly started process sees it. */
     disk: () => new UndoLog(undo).around(nodeDisk()),
     cutPower: () => loseUnsynced(directory, undo),
     holds: () =>
@@ -24,7 +24,7 @@ function machine() {
   };
 }
 
-it('a power cut leaves what was synced, and nothing of what came after', async () => {
+it('a power loss keeps synced writes and undoes all later ones', async () => {
   const { at, disk, cutPower, holds, sync } = machine();
   const door = disk();
   const log = await door.open(at('log'), { create: true });
@@ -38,7 +38,7 @@ it('a power cut leaves what was synced, and nothing of what came after', async (
   expect(holds()).toEqual({ log: 'one ' });
 });
 
-it('a name is lost with the power until its folder is synced, whatever its file holds', async () => {
+it('a power loss removes a new file whose directory was not synced, even if its contents were', async () => {
   const { at, disk, cutPower, holds, sync } = machine();
   const door = disk();
   for (const name of ['kept', 'lost']) {
@@ -52,7 +52,7 @@ it('a name is lost with the power until its folder is synced, whatever its file 
   expect(holds()).toEqual({ kept: 'kept' });
 });
 
-it('a file that was replaced or removed is there again', async () => {
+it('a power loss restores a file that was replaced or removed without a directory sync', async () => {
   const { at, disk, cutPower, holds } = machine();
   writeFileSync(at('state'), 'old');
   writeFileSync(at('gone'), 'still here');
@@ -67,7 +67,7 @@ it('a file that was replaced or removed is there again', async () => {
   expect(holds()).toEqual({ state: 'old', gone: 'still here' });
 });
 
-it('what an earlier process left unsynced is lost as well, and a later one begins anew', async () => {
+it("a power loss also undoes an earlier process's unsynced writes, and the undo log then starts again", async () => {
   const { at, disk, cutPower, holds } = machine();
   writeFileSync(at('log'), '');
   await (await disk().open(at('log'))).append(text('before the crash '));

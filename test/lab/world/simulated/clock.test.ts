@@ -26,7 +26,7 @@ function begin(): {
 }
 
 describe('a simulated clock', () => {
-  it('shows virtual time in milliseconds, monotonic and wall', async () => {
+  it('reports virtual time in milliseconds on both the monotonic and the wall clock', async () => {
     const { simulation, clock } = begin();
     expect(clock.now()).toBe(1000);
     expect(clock.wall()).toBe(EPOCH_MS);
@@ -35,7 +35,7 @@ describe('a simulated clock', () => {
     expect(clock.wall()).toBe(EPOCH_MS + 1.5);
   });
 
-  it('fires timers once and in time, those of one moment in order', async () => {
+  it('fires each timer once at its due time, and simultaneous timers in the order they were set', async () => {
     const { simulation, fired, timer } = begin();
     timer('b', 2);
     timer('a', 1);
@@ -52,7 +52,7 @@ describe('a simulated clock', () => {
     ]);
   });
 
-  it('fires no cleared timer, and takes clearing twice, or too late, as nothing', async () => {
+  it('does not fire a cleared timer, and ignores clearing a timer twice or after it fired', async () => {
     const { simulation, clock, fired, timer } = begin();
     const cleared = timer('cleared', 1);
     const early = timer('early', 0);
@@ -69,13 +69,13 @@ describe('a simulated clock', () => {
     ]);
   });
 
-  it('refuses a delay that is no number', () => {
+  it('refuses a delay that is not finite', () => {
     const { clock } = begin();
-    expect(() => clock.setTimer(Number.NaN, () => {})).toThrow(/n1: a timer needs a delay, got NaN/);
+    expect(() => clock.setTimer(Number.NaN, () => {})).toThrow(/n1: a timer needs a finite delay, got NaN/);
     expect(() => clock.setTimer(Number.POSITIVE_INFINITY, () => {})).toThrow(RangeError);
   });
 
-  it('calls back at the end of a turn after everything already due at that moment', async () => {
+  it('runs an end-of-turn callback after everything that is already due at the same time', async () => {
     const { simulation, clock, fired, timer } = begin();
     simulation.schedule(1000, 'turn', () => {
       clock.endOfTurn(() => fired.push(['end', simulation.nowUs]));
@@ -88,7 +88,7 @@ describe('a simulated clock', () => {
     ]);
   });
 
-  it('fires overdue timers late after a jump forwards, earliest due first, and others sooner', async () => {
+  it('fires overdue timers in due order after a forward jump, and other timers earlier', async () => {
     const { simulation, machine, clock, fired, timer } = begin();
     timer('30', 30);
     timer('10', 10);
@@ -105,7 +105,7 @@ describe('a simulated clock', () => {
     ]);
   });
 
-  it('holds timers up after a jump backwards', async () => {
+  it('delays timers after a backward jump', async () => {
     const { simulation, machine, clock, fired, timer } = begin();
     timer('10', 10);
     await simulation.run({ atUs: 5_000 });
@@ -116,7 +116,7 @@ describe('a simulated clock', () => {
     expect(fired).toEqual([['10', 510_000]]);
   });
 
-  it('moves only the wall clock when told so', async () => {
+  it('moves only the wall clock on jumpWall()', async () => {
     const { simulation, machine, clock, fired, timer } = begin();
     timer('10', 10);
     machine.jumpWall(-3_000);
@@ -126,7 +126,7 @@ describe('a simulated clock', () => {
     expect(fired).toEqual([['10', 10_000]]);
   });
 
-  it('runs fast or slow, with the timers that wait', async () => {
+  it('applies a rate change to both the time and the pending timers', async () => {
     const { simulation, machine, clock, fired, timer } = begin();
     timer('10', 10);
     timer('20', 20);
@@ -142,7 +142,7 @@ describe('a simulated clock', () => {
     expect(clock.now()).toBe(1020);
   });
 
-  it('never fires a timer before its own time, whatever is done to the clock', async () => {
+  it('never fires a timer before its local due time, under any jumps and rate changes', async () => {
     const change = fc.record({
       afterUs: fc.nat(5_000),
       jumpUs: fc.integer({ min: -20_000, max: 20_000 }),
@@ -175,15 +175,15 @@ describe('a simulated clock', () => {
     );
   });
 
-  it('refuses jumps and rates that are no whole numbers', () => {
+  it('refuses jumps that are not integers and rates that are not positive integers', () => {
     const { machine } = begin();
-    expect(() => machine.jump(0.5)).toThrow(/whole microseconds, got 0.5/);
+    expect(() => machine.jump(0.5)).toThrow(/an integer number of microseconds, got 0.5/);
     expect(() => machine.jumpWall(Number.NaN)).toThrow(RangeError);
     for (const rate of [0, -1, 1.5, Number.NaN])
-      expect(() => machine.setRate(rate)).toThrow(/whole per mille/);
+      expect(() => machine.setRate(rate)).toThrow(/a positive integer \(per mille\)/);
   });
 
-  it('goes on after its process died, and fires none of its timers', async () => {
+  it("keeps running after a process dies, and fires none of that process's timers", async () => {
     const { simulation, machine, program, clock, fired, timer } = begin();
     timer('never', 10);
     await simulation.run({ atUs: 5_000 });
@@ -198,7 +198,7 @@ describe('a simulated clock', () => {
     expect(fired).toEqual([['next', 15_000]]);
   });
 
-  it('fires timers that came due in a pause when it ends, unless they are cleared first', async () => {
+  it('fires the timers that came due during a pause when it ends, unless they are cleared first', async () => {
     const { simulation, program, clock, fired, timer } = begin();
     clock.setTimer(1, () => {
       fired.push(['first', simulation.nowUs]);
@@ -218,7 +218,7 @@ describe('a simulated clock', () => {
   });
 });
 
-it('stands still while its machine is suspended, and shows the true time of day afterwards', async () => {
+it('a simulated monotonic clock stops while its machine is suspended, and the wall clock catches up afterwards', async () => {
   const { simulation, machine, program, clock, fired, timer } = begin();
   timer('soon', 10);
   timer('later', 30);

@@ -13,7 +13,7 @@ workload: {clients: 2, operations-per-second: 20}
   file: 'closing.yaml',
 });
 
-it('a replica whose disk hangs is closed all the same, says what it left, and its process may end', async () => {
+it('a replica with a hung disk still closes, reports that it abandoned its storage, and lets its process exit', async () => {
   const checked = new CheckedCluster({ scenario, seed: 5 });
   const { cluster, clients } = checked;
   cluster.start();
@@ -31,7 +31,10 @@ it('a replica whose disk hangs is closed all the same, says what it left, and it
   expect(cluster.machine(follower).running).toBe(false);
 });
 
-/** Three replicas to which something of everything happens, and the first that tells of this is closed by who listens. */
+/**
+ * Runs three replicas through faults that cause many kinds of event. The first non-leader to emit `event` is
+ * closed from within the listener.
+ */
 async function closedBy(event: keyof RaftNodeEvents): Promise<CheckedCluster & { closed: string | null }> {
   const checked = Object.assign(new CheckedCluster({ scenario, seed: 5 }), { closed: null as string | null });
   const { cluster, clients } = checked;
@@ -39,7 +42,7 @@ async function closedBy(event: keyof RaftNodeEvents): Promise<CheckedCluster & {
   await checked.runUntil(5_000, () => cluster.leader() !== null);
   for (const id of cluster.machineIds) {
     cluster.machine(id).node?.on(event, () => {
-      // A leader hands over first, so that it is not closed within the listener.
+      // Skip the leader: it transfers leadership first, so it would not close within the listener.
       if (checked.closed !== null || cluster.leader() === id) return;
       checked.closed = id;
       cluster.close(id);
@@ -83,7 +86,7 @@ it.each<keyof RaftNodeEvents>([
   'storage-failed',
   'storage-reopen-failed',
   'storage-reopened',
-])('a replica that is closed by a listener of %s lets its process end', async (event) => {
+])('a replica that is closed from a %s listener lets its process exit', async (event) => {
   const { closed, cluster, violation } = await closedBy(event);
   expect(violation).toBeNull();
   expect(closed).not.toBeNull();

@@ -11,8 +11,8 @@ const putOf = (content: string) => ({ type: 'put' as const, key: bytes(content),
 const keysLeft = (machine: Machine): string =>
   (machine.databases.inspect('/db') ?? []).map((entry) => text(entry.key)).join('');
 
-describe('a failed write', () => {
-  it('fails every further write on that handle, and only there, until it is reopened', async () => {
+describe('a failed write to a simulated database', () => {
+  it('fails every later write on that handle, and no other, until the handle is reopened', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -35,7 +35,7 @@ describe('a failed write', () => {
     });
   });
 
-  it('takes those under way on that handle with it', async () => {
+  it('also fails the writes that are in flight on that handle', async () => {
     const machine = new Machine();
     machine.device.setLatency({
       read: { fromUs: 1, toUs: 1 },
@@ -55,7 +55,7 @@ describe('a failed write', () => {
     });
   });
 
-  it('may show after reopening, or not', async () => {
+  it('may or may not be visible after reopening', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
       const machine = new Machine(seed);
@@ -74,7 +74,7 @@ describe('a failed write', () => {
   });
 });
 
-describe('what a crash leaves of a database', () => {
+describe('a simulated database after a crash', () => {
   const key = fc.constantFrom('a', 'b', 'c', 'd').map(bytes);
   const put = fc.record({ type: fc.constant('put' as const), key, value: fc.uint8Array({ maxLength: 8 }) });
   const del = fc.record({ type: fc.constant('del' as const), key });
@@ -111,7 +111,7 @@ describe('what a crash leaves of a database', () => {
   const contentOf = (machine: Machine): string =>
     JSON.stringify((machine.databases.inspect('/db') ?? []).map((one) => [text(one.key), text(one.value)]));
 
-  it('is everything that completed, when only the process died', async () => {
+  it('keeps every completed write if only the process died', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), plans, async (seed, plan) => {
         const machine = await written(seed, plan);
@@ -122,7 +122,7 @@ describe('what a crash leaves of a database', () => {
     );
   });
 
-  it('is a prefix of the batches, whole ones, through the last synced one at least, when the power went', async () => {
+  it('keeps a prefix of complete batches, at least up to the last synced one, after a power loss', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), plans, async (seed, plan) => {
         const machine = await written(seed, plan);
@@ -139,7 +139,7 @@ describe('what a crash leaves of a database', () => {
     );
   });
 
-  it('may be any such prefix', async () => {
+  it('can keep any prefix of the unsynced batches after a power loss', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
       const machine = await written(seed, [
@@ -153,7 +153,7 @@ describe('what a crash leaves of a database', () => {
     expect([...seen].sort()).toEqual(['a', 'ab', 'abc']);
   });
 
-  it('is a batch under way as a whole or not at all, and its promise never settles', async () => {
+  it('keeps an in-flight batch completely or not at all, and never settles its promise', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 30; seed++) {
       const machine = await written(seed, []);
@@ -170,7 +170,7 @@ describe('what a crash leaves of a database', () => {
     expect([...seen].sort()).toEqual(['', 'ab']);
   });
 
-  it('has no order among batches under way together', async () => {
+  it('may have applied concurrent batches in either order', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 30; seed++) {
       const machine = new Machine(seed);
@@ -185,7 +185,7 @@ describe('what a crash leaves of a database', () => {
     expect([...seen].sort()).toEqual(['1', '2']);
   });
 
-  it('is durable once it was reopened, since LevelDB syncs what it replays', async () => {
+  it('keeps unsynced writes once it has been reopened, because LevelDB syncs what it replays', async () => {
     for (let seed = 0; seed < 20; seed++) {
       const machine = await written(seed, [{ batch: [putOf('a')], sync: false }]);
       machine.crash({ power: false });
@@ -196,7 +196,7 @@ describe('what a crash leaves of a database', () => {
   });
 });
 
-it('closing waits for what is under way', async () => {
+it('closing a simulated database waits for in-flight writes', async () => {
   const machine = new Machine();
   await machine.play(async () => {
     const db = machine.openDatabase('/db');

@@ -9,8 +9,8 @@ import { bytes, codeOf, Machine, text } from './fixture-machine.ts';
 import { play } from './play.ts';
 
 /**
- * Few keys, so that they meet; some are prefixes of others, and bytes go up to 255. Not the empty one:
- * the real `clear` leaves it behind.
+ * A small set of keys, so that operations collide. Some are prefixes of others, and bytes go up to 255. The
+ * empty key is excluded, because the real `clear` does not delete it.
  */
 const key = fc.constantFrom('a', 'b', 'a\0', 'ab', '\xff', '\xff\xff', '\x80').map(bytes);
 const value = fc.uint8Array({ maxLength: 8 });
@@ -24,7 +24,7 @@ const range = fc
     reverse: fc.boolean(),
     limit: fc.integer({ min: -1, max: 4 }),
   })
-  // Which of two bounds on one side counts is nobody's promise.
+  // Use at most one bound on each side, because the result of giving both is unspecified.
   .map(({ gt, gte, lt, lte, reverse, limit }) => ({
     ...(gte !== undefined ? { gte } : gt !== undefined ? { gt } : {}),
     ...(lte !== undefined ? { lte } : lt !== undefined ? { lt } : {}),
@@ -47,7 +47,7 @@ const operation = fc.oneof(
   range.map((one) => (db: Database) => db.keys(one).all()),
   range.map((one) => (db: Database) => db.values(one).all()),
   range.map((one) => (db: Database) => db.clear(one)),
-  // Without seek: at a place with nothing beyond it that aborts the real process.
+  // Do not seek: in the real LevelDB, seeking to a position with no entries beyond it aborts the process.
   fc.tuple(range, fc.nat(3)).map(([one, size]) => async (db: Database) => {
     const iterator = db.iterator(one);
     const seen: unknown[] = [await iterator.next(), ...(await iterator.nextv(size))];
@@ -61,7 +61,9 @@ const operation = fc.oneof(
   }),
 );
 
-/** Every result as plain data, so that Buffers and Uint8Arrays compare alike. */
+/**
+ * Runs the operations and returns their results as plain data, so that Buffers and Uint8Arrays compare equal.
+ */
 async function perform(
   db: Database,
   plan: readonly ((db: Database) => Promise<unknown>)[],
@@ -76,8 +78,8 @@ function plain(result: unknown): unknown {
   return Array.isArray(result) ? result.map(plain) : result;
 }
 
-describe('the simulated database, while nothing goes wrong', () => {
-  it('answers random operations as level does', async () => {
+describe('the simulated database without faults', () => {
+  it('returns the same results as the real LevelDB for random operations', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'kontiki-level-'));
     const real: Database = new Level<Uint8Array, Uint8Array>(directory, {
       keyEncoding: 'view',
@@ -101,7 +103,7 @@ describe('the simulated database, while nothing goes wrong', () => {
     }
   });
 
-  it('copies what it is given and gives away what it returns', async () => {
+  it('shares no memory with the values passed to it or returned from it', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -117,7 +119,7 @@ describe('the simulated database, while nothing goes wrong', () => {
     });
   });
 
-  it('scans more than one read brings', async () => {
+  it('iterates over more entries than one read-ahead batch holds', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -133,7 +135,7 @@ describe('the simulated database, while nothing goes wrong', () => {
     });
   });
 
-  it('seeks to the key or past it in the direction of travel, and to nothing outside its range', async () => {
+  it('seeks to the key or the next one in the direction of iteration, and finds nothing outside the range', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -156,7 +158,7 @@ describe('the simulated database, while nothing goes wrong', () => {
     });
   });
 
-  it('opens by itself at the first use, and takes Buffers', async () => {
+  it('opens automatically on first use, and accepts Buffers', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -178,7 +180,7 @@ describe('opening a simulated database', () => {
       (error: { code: unknown; cause: { code?: unknown; message: string } }) => error,
     );
 
-  it('refuses a second opener, of another process or of the same, until the first closes', async () => {
+  it('fails for a second handle, in the same process or another, until the first is closed', async () => {
     const machine = new Machine();
     const other = machine.neighbour();
     await machine.play(async () => {
@@ -195,14 +197,14 @@ describe('opening a simulated database', () => {
     });
   });
 
-  it('finds it free once the process that held it died', async () => {
+  it('succeeds once the process that held the lock has died', async () => {
     const machine = new Machine();
     await machine.play(() => machine.openDatabase('/db').open());
     machine.crash({ power: false });
     await machine.play(() => machine.openDatabase('/db').open());
   });
 
-  it('makes a missing one and takes a present one, unless told not to', async () => {
+  it('creates a missing database and opens an existing one, unless the options forbid it', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const missing = await causeOf(machine.openDatabase('/db').open({ createIfMissing: false }));
@@ -217,7 +219,7 @@ describe('opening a simulated database', () => {
     });
   });
 
-  it('fails as LevelDB fails when the device does', async () => {
+  it("fails with LevelDB's error codes when the device fails", async () => {
     const machine = new Machine();
     await machine.play(async () => {
       machine.device.failNext('read', 1);

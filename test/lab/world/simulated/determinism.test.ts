@@ -3,11 +3,14 @@ import { SimulatedRandom } from '../../../../lab/world/simulated/random.ts';
 import { simulatedWork } from '../../../../lab/world/simulated/work.ts';
 import { codeOf, Machine } from './fixture-machine.ts';
 
-/** Everything a replica may touch, with faults, kills, pauses and power cuts; `awaits` must not matter. */
+/**
+ * Exercises a machine's disk, database and off-thread work under faults, kills, pauses and power losses, and
+ * returns the run digest. The result must not depend on `awaits`.
+ */
 async function course(seed: number, awaits: number): Promise<string> {
   const machine = new Machine(seed);
   const { simulation } = machine;
-  // The course itself draws from a source of its own, so that only the doors are on trial.
+  // The script has its own random stream, so that only the simulated platform is under test.
   const random = SimulatedRandom.fromSeed(seed).stream('course');
   const dawdle = async (): Promise<void> => {
     for (let i = 0; i < awaits; i++) await undefined;
@@ -43,8 +46,8 @@ async function course(seed: number, awaits: number): Promise<string> {
   return `${simulation.events} events, ${simulation.digest()}`;
 }
 
-describe('a whole simulated machine', () => {
-  it('does the same for the same seed, however many awaits its programs go through', async () => {
+describe('a complete simulated machine', () => {
+  it('produces the same digest for the same seed, however many awaits its programs go through', async () => {
     const digests = new Set<string>();
     for (const seed of [1, 2, 3]) {
       const digest = await course(seed, 0);

@@ -8,7 +8,7 @@ const write = async (machine: Machine, path: string, content: string): Promise<v
   await file.close();
 };
 
-/** Two files in two folders, and a database. */
+/** Creates a machine with two files in two directories, and a database. */
 async function filled(): Promise<Machine> {
   const machine = new Machine();
   await machine.play(async (disk) => {
@@ -28,8 +28,8 @@ async function filled(): Promise<Machine> {
 const entriesOf = (machine: Machine, directory: string): string[] | undefined =>
   machine.databases.inspect(directory)?.map(({ key, value }) => `${text(key)}=${text(value)}`);
 
-describe('a disk', () => {
-  it('that is emptied holds nothing, and takes everything anew', async () => {
+describe('a simulated disk', () => {
+  it('is empty after a wipe, and accepts new files', async () => {
     const machine = await filled();
     machine.crash({ power: false });
     machine.program.kill();
@@ -46,16 +46,16 @@ describe('a disk', () => {
     expect(text(machine.files.inspect('/data/a'))).toBe('again');
   });
 
-  it('is not emptied nor replaced under a living process', async () => {
+  it('cannot be wiped or replaced while a process that uses it is alive', async () => {
     const machine = await filled();
     const copy = machine.files.copy();
-    expect(() => machine.files.wipe()).toThrow(/still lives/);
-    expect(() => machine.files.replace(copy)).toThrow(/still lives/);
-    expect(() => machine.databases.wipe()).toThrow(/still lives/);
-    expect(() => machine.databases.replace([])).toThrow(/still lives/);
+    expect(() => machine.files.wipe()).toThrow(/is still alive/);
+    expect(() => machine.files.replace(copy)).toThrow(/is still alive/);
+    expect(() => machine.databases.wipe()).toThrow(/is still alive/);
+    expect(() => machine.databases.replace([])).toThrow(/is still alive/);
   });
 
-  it('that is set back holds what it held when it was copied, even when the power goes', async () => {
+  it('has the contents of the copy after a rollback, even after a power loss', async () => {
     const machine = await filled();
     const [files, databases] = [machine.files.copy(), machine.databases.copy()];
     const size = machine.files.size + machine.databases.size;
@@ -76,7 +76,7 @@ describe('a disk', () => {
     expect(machine.files.size + machine.databases.size).toBe(size);
   });
 
-  it('that was copied goes its own way', async () => {
+  it('is independent of its copy', async () => {
     const original = await filled();
     const copy = new Machine(2);
     copy.program.kill();

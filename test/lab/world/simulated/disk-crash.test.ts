@@ -20,7 +20,7 @@ const steps = fc.array(
   { maxLength: 12 },
 );
 
-/** A plain array of bytes, told apart from the implementation by being too simple to be wrong. */
+/** The reference model: applies one step to a plain array of bytes. */
 function applyStep(content: number[], step: FileStep): number[] {
   if (step.kind === 'sync') return content;
   if (step.kind === 'truncate') return Array.from({ length: step.length }, (_, i) => content[i] ?? 0);
@@ -36,7 +36,7 @@ async function takeStep(file: DiskFile, step: FileStep): Promise<void> {
   else await file.sync();
 }
 
-/** Builds a file by these steps on a folder whose name is durable. */
+/** Creates a machine with one file, whose name is durable, and applies the steps to the file. */
 async function built(seed: number, plan: readonly FileStep[]): Promise<Machine> {
   const machine = new Machine(seed);
   await machine.play(async (disk) => {
@@ -47,8 +47,8 @@ async function built(seed: number, plan: readonly FileStep[]): Promise<Machine> 
   return machine;
 }
 
-describe('what a crash leaves of a file', () => {
-  it('is everything that completed, when only the process died', async () => {
+describe('a simulated file after a crash', () => {
+  it('contains every completed write if only the process died', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), steps, async (seed, plan) => {
         const machine = await built(seed, plan);
@@ -60,7 +60,7 @@ describe('what a crash leaves of a file', () => {
     );
   });
 
-  it('is at least what was synced, wherever nothing later touched it, when the power went', async () => {
+  it('keeps all synced bytes that no later step changed, after a power loss', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), steps, async (seed, plan) => {
         const machine = await built(seed, plan);
@@ -82,7 +82,7 @@ describe('what a crash leaves of a file', () => {
         for (let i = 0; i < shortest; i++) if (!touched.has(i)) expect(left[i]).toBe(synced[i]);
         if (later.length === 0) expect([...left]).toEqual(synced);
 
-        // What the power cut left is on the medium: the next one takes nothing.
+        // The data that survived the power loss is durable, so a second one changes nothing.
         machine.crash({ power: true });
         expect(machine.files.inspect('/f')).toEqual(left);
       }),
@@ -90,7 +90,7 @@ describe('what a crash leaves of a file', () => {
     );
   });
 
-  it('may be an unsynced write whole, not at all, cut off, with a hole, or as zeros', async () => {
+  it('may contain an unsynced write completely, not at all, truncated, with a hole, or as zeros', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 300; seed++) {
       const machine = await built(seed, [{ kind: 'append', data: new Uint8Array(2000).fill(7) }]);
@@ -106,7 +106,7 @@ describe('what a crash leaves of a file', () => {
     expect([...seen].sort()).toEqual(['cut off', 'nothing', 'whole', 'with a hole', 'zeros']);
   });
 
-  it('tears within whole sectors of the file, not of the write', async () => {
+  it("is torn at the file's sector boundaries, not at offsets relative to the write", async () => {
     for (let seed = 0; seed < 200; seed++) {
       const machine = await built(seed, [
         { kind: 'append', data: new Uint8Array(2048).fill(1) },
@@ -115,7 +115,8 @@ describe('what a crash leaves of a file', () => {
       ]);
       machine.crash({ power: true });
       const left = machine.files.inspect('/f');
-      // Where new gives way to old within the write there is a sector's edge, or the one end of a prefix.
+      // Within the write, new and old bytes may meet only at a sector boundary or at the single end of a
+      // prefix.
       const edges = [...left.keys()].filter((i) => i > 100 && i < 1600 && left[i] !== left[i - 1]);
       const unaligned = edges.filter((i) => i % 512 !== 0);
       expect(unaligned.length).toBeLessThanOrEqual(1);
@@ -138,7 +139,7 @@ describe('what a crash leaves of a file', () => {
     expect([...seen].sort()).toEqual(['AB', 'Ab', 'aB', 'ab']);
   });
 
-  it('does not count on a sync for what was written after it was called', async () => {
+  it('may lose a write that started after a sync was called, even though the sync completed', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
       const machine = await built(seed, []);
@@ -156,7 +157,7 @@ describe('what a crash leaves of a file', () => {
     expect(seen).not.toContain('');
   });
 
-  it('has appends under way together in any order', async () => {
+  it('may contain concurrent appends in either order', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
       const machine = await built(seed, []);
@@ -169,7 +170,7 @@ describe('what a crash leaves of a file', () => {
     expect([...seen].sort()).toEqual(['ab', 'ba']);
   });
 
-  it('has a write under way when the process is killed whole, in part or not at all', async () => {
+  it('contains a write that was in flight at the kill completely, partly or not at all', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
       const machine = await built(seed, []);
@@ -183,8 +184,11 @@ describe('what a crash leaves of a file', () => {
   });
 });
 
-describe('what a power cut leaves of names', () => {
-  /** The names left in `/d` after the script, over many seeds; `/d` itself is durable. */
+describe('a simulated directory after a power loss', () => {
+  /**
+   * Runs the script and then a power loss with many seeds, and returns the distinct contents of `/d`. The
+   * directory `/d` itself is durable.
+   */
   async function namesLeft(script: (machine: Machine) => Promise<void>): Promise<string[]> {
     const seen = new Set<string>();
     for (let seed = 0; seed < 80; seed++) {
@@ -208,11 +212,11 @@ describe('what a power cut leaves of names', () => {
     await file.sync();
   };
 
-  it('may be a new file or none, even when its bytes were synced', async () => {
+  it("may or may not contain a new file, even if the file's contents were synced", async () => {
     expect(await namesLeft((machine) => create(machine, '/d/f', '1'))).toEqual(['', 'f=1']);
   });
 
-  it('is the new file once its folder was synced', async () => {
+  it('contains a new file once the directory was synced', async () => {
     const script = async (machine: Machine): Promise<void> => {
       await create(machine, '/d/f', '1');
       await machine.disk.syncDirectory('/d');
@@ -220,7 +224,7 @@ describe('what a power cut leaves of names', () => {
     expect(await namesLeft(script)).toEqual(['f=1']);
   });
 
-  it('may miss a file made after the sync of its folder was called, though it was made before that ended', async () => {
+  it('may lose a file that was created while the directory sync was in progress', async () => {
     const script = async (machine: Machine): Promise<void> => {
       machine.device.setLatency({
         read: { fromUs: 1, toUs: 1 },
@@ -232,7 +236,7 @@ describe('what a power cut leaves of names', () => {
     expect(await namesLeft(script)).toEqual(['', 'f=']);
   });
 
-  it('does not come from syncing another folder', async () => {
+  it('may lose a new file if only another directory was synced', async () => {
     const script = async (machine: Machine): Promise<void> => {
       await create(machine, '/d/f', '1');
       await machine.disk.syncDirectory('/');
@@ -240,7 +244,7 @@ describe('what a power cut leaves of names', () => {
     expect(await namesLeft(script)).toEqual(['', 'f=1']);
   });
 
-  it('is the old file or the new one after a rename, and the new one once the folder was synced', async () => {
+  it('contains the old or the new file after a rename, and the new one once the directory was synced', async () => {
     const replace = async (machine: Machine): Promise<void> => {
       await create(machine, '/d/f', 'old');
       await create(machine, '/d/aside', 'new');
@@ -255,7 +259,7 @@ describe('what a power cut leaves of names', () => {
     expect(await namesLeft(replaceForGood)).toEqual(['f=new']);
   });
 
-  it('is the whole folder under the old name or the new one after a rename of it, and the new one once synced', async () => {
+  it('contains a renamed subdirectory intact under its old or new name, and under the new one once synced', async () => {
     const left = async (isSynced: boolean): Promise<string[]> => {
       const seen = new Set<string>();
       for (let seed = 1; seed <= 20; seed += 1) {
@@ -281,7 +285,7 @@ describe('what a power cut leaves of names', () => {
     expect(await left(true)).toEqual(['new: f']);
   });
 
-  it('may be a durable name of a file whose bytes were never synced', async () => {
+  it('may contain a file whose name was synced but whose contents were lost', async () => {
     const script = async (machine: Machine): Promise<void> => {
       const file = await machine.disk.open('/d/f', { create: true });
       await file.append(bytes('1'));
@@ -290,7 +294,7 @@ describe('what a power cut leaves of names', () => {
     expect(await namesLeft(script)).toEqual(['f=', 'f=\0', 'f=1']);
   });
 
-  it('may be a removed file again, and none once the folder was synced', async () => {
+  it('may contain a removed file again, unless the directory was synced', async () => {
     const remove = async (machine: Machine): Promise<void> => {
       await create(machine, '/d/f', '1');
       await machine.disk.syncDirectory('/d');
@@ -312,7 +316,7 @@ describe('what a power cut leaves of names', () => {
     expect(await namesLeft(script)).toEqual(['', 'a=1', 'a=1,b=2', 'b=2']);
   });
 
-  it('takes a whole folder that was made and whose parent was not synced', async () => {
+  it('may be lost entirely if it is new and its parent was not synced', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
       const machine = new Machine(seed);
@@ -327,7 +331,7 @@ describe('what a power cut leaves of names', () => {
     expect([...seen].sort()).toEqual(['', 'data']);
   });
 
-  it('is everything, when only the process died', async () => {
+  it('keeps every change if only the process died and the power stayed on', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       await disk.makeDirectory('/d');

@@ -10,8 +10,8 @@ const readAll = async (disk: Disk, path: string): Promise<string> => {
   return text(content);
 };
 
-describe('the simulated disk, while nothing goes wrong', () => {
-  it('reads back what was appended, written and truncated, zeros in the gaps', async () => {
+describe('the simulated disk without faults', () => {
+  it('reads back appended, written and truncated data, with zeros in the gaps', async () => {
     await new Machine().play(async (disk) => {
       const file = await disk.open('/f', { create: true });
       await file.append(bytes('hello'));
@@ -29,7 +29,7 @@ describe('the simulated disk, while nothing goes wrong', () => {
     });
   });
 
-  it('copies what it is given and gives away what it returns', async () => {
+  it('shares no memory with the buffers passed to it or returned from it', async () => {
     await new Machine().play(async (disk) => {
       const file = await disk.open('/f', { create: true });
       for (const data of [bytes('abc'), Buffer.from('def')]) {
@@ -42,7 +42,7 @@ describe('the simulated disk, while nothing goes wrong', () => {
     });
   });
 
-  it('makes folders with their parents and lists names sorted', async () => {
+  it('creates directories with their parents, and lists names in sorted order', async () => {
     await new Machine().play(async (disk) => {
       await disk.makeDirectory('/a/b/c');
       await disk.makeDirectory('/a/b/c');
@@ -52,7 +52,7 @@ describe('the simulated disk, while nothing goes wrong', () => {
     });
   });
 
-  it('takes every spelling of a path as one', async () => {
+  it('treats equivalent spellings of a path as the same path', async () => {
     await new Machine().play(async (disk) => {
       await disk.makeDirectory('data//x/');
       await (await disk.open('/data/x/./f', { create: true })).append(bytes('1'));
@@ -62,7 +62,7 @@ describe('the simulated disk, while nothing goes wrong', () => {
     });
   });
 
-  it('renames over what is there, and keeps an open file working without its name', async () => {
+  it('renames over an existing file, and keeps an unlinked file usable while it is open', async () => {
     await new Machine().play(async (disk) => {
       const [a, b] = [await disk.open('/a', { create: true }), await disk.open('/b', { create: true })];
       await a.append(bytes('a'));
@@ -82,7 +82,7 @@ describe('the simulated disk, while nothing goes wrong', () => {
     });
   });
 
-  it('renames a folder with all that is in it, and removes empty ones', async () => {
+  it('renames a directory with its contents, and removes an empty directory', async () => {
     await new Machine().play(async (disk) => {
       await disk.makeDirectory('/a/b');
       await (await disk.open('/a/b/f', { create: true })).append(bytes('content'));
@@ -97,7 +97,7 @@ describe('the simulated disk, while nothing goes wrong', () => {
     });
   });
 
-  it('reads a file opened for reading, and refuses to change it', async () => {
+  it('allows reads but refuses writes on a file opened read-only', async () => {
     await new Machine().play(async (disk) => {
       await (await disk.open('/f', { create: true })).append(bytes('kept'));
       const file = await disk.open('/f', { readOnly: true });
@@ -111,7 +111,7 @@ describe('the simulated disk, while nothing goes wrong', () => {
     });
   });
 
-  it('refuses as a file system does, with its codes', async () => {
+  it('refuses invalid operations with the error codes of a real file system', async () => {
     await new Machine().play(async (disk) => {
       await disk.makeDirectory('/d');
       const file = await disk.open('/f', { create: true, exclusive: true });
@@ -156,7 +156,7 @@ describe('the simulated disk, while nothing goes wrong', () => {
     });
   });
 
-  it('takes the time of its device for each operation', async () => {
+  it("takes the device's latency for each operation", async () => {
     const machine = new Machine();
     machine.device.setLatency({
       read: { fromUs: 10, toUs: 10 },
@@ -181,8 +181,8 @@ describe('the simulated disk, while nothing goes wrong', () => {
   });
 });
 
-describe('locks', () => {
-  it('are held by one holder at a time, in one process or two', async () => {
+describe('simulated directory locks', () => {
+  it('have one holder at a time, within a process and across processes', async () => {
     const machine = new Machine();
     const other = machine.neighbour();
     await machine.play(async (disk) => {
@@ -199,7 +199,7 @@ describe('locks', () => {
     });
   });
 
-  it('are let go of also by a disk of which nothing can be read', async () => {
+  it("can be released while the disk's reads are failing", async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       await disk.makeDirectory('/d');
@@ -211,7 +211,7 @@ describe('locks', () => {
     });
   });
 
-  it('are free once their process died', async () => {
+  it('are released when their process dies', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       await disk.makeDirectory('/d');
@@ -222,7 +222,7 @@ describe('locks', () => {
   });
 });
 
-describe('processes and the disk', () => {
+describe('the simulated disk and its processes', () => {
   it('leaves the promises of a dead process pending', async () => {
     const machine = new Machine();
     const file = await machine.play((disk) => disk.open('/f', { create: true }));
@@ -235,7 +235,7 @@ describe('processes and the disk', () => {
     expect(text(machine.files.inspect('/f'))).not.toContain('y');
   });
 
-  it('completes operations of a paused process, which hears of it when it is resumed', async () => {
+  it("completes a paused process's operations, and delivers the results when it resumes", async () => {
     const machine = new Machine();
     const file = await machine.play((disk) => disk.open('/f', { create: true }));
     const append = file.append(bytes('x'));
@@ -246,15 +246,15 @@ describe('processes and the disk', () => {
     expect(await stateAfter(machine.simulation, append, 0)).toBe('resolved');
   });
 
-  it('will not crash under a living process', () => {
+  it('refuses to simulate a crash while a process is alive', () => {
     const machine = new Machine();
-    expect(() => machine.files.crash({ power: true })).toThrow(/n1#1 still lives: kill it first/);
-    expect(() => machine.databases.crash({ power: false })).toThrow(/n1#1 still lives/);
+    expect(() => machine.files.crash({ power: true })).toThrow(/n1#1 is still alive: kill it first/);
+    expect(() => machine.databases.crash({ power: false })).toThrow(/n1#1 is still alive/);
   });
 });
 
-describe('faults', () => {
-  it('fail the next operations of their kind, then no more', async () => {
+describe('simulated disk faults', () => {
+  it('fail the given number of operations of their kind, and no more', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       const file = await disk.open('/f', { create: true });
@@ -276,7 +276,7 @@ describe('faults', () => {
     });
   });
 
-  it('can be taken back, and must strike at least once', async () => {
+  it('can be cancelled, and must be for at least one operation', async () => {
     const machine = new Machine();
     const file = await machine.play((disk) => disk.open('/f', { create: true }));
     const takeBack = machine.device.failNext('write', 5);
@@ -288,7 +288,7 @@ describe('faults', () => {
       expect(() => machine.device.failNext('write', times)).toThrow(/1 or more/);
   });
 
-  it('leave a failed write whole, in part or not at all', async () => {
+  it('apply a failed write completely, partly or not at all', async () => {
     const left = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
       const machine = new Machine(seed);
@@ -302,7 +302,7 @@ describe('faults', () => {
     expect([...left].sort()).toEqual(['', 'a', 'ab', 'abc']);
   });
 
-  it('let a sync that succeeds after a failed one hide that bytes never reached the medium', async () => {
+  it('can lose data in a failed sync even though a later sync succeeds', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
       const machine = new Machine(seed);
@@ -322,7 +322,7 @@ describe('faults', () => {
     expect([...seen].sort()).toEqual(['abc then abc', 'abc then gone', 'gone then gone']);
   });
 
-  it('hang every operation of a stalled device until it is released, and then complete all', async () => {
+  it('hang every operation on a stalled device until all stalls end, and then complete them', async () => {
     const machine = new Machine();
     const file = await machine.play((disk) => disk.open('/f', { create: true }));
     const before = file.append(bytes('a'));
@@ -338,7 +338,7 @@ describe('faults', () => {
     expect(text(machine.files.inspect('/f'))).toHaveLength(2);
   });
 
-  it('take as long as the latest slowness says, until it ends', async () => {
+  it('apply the latency of the most recent slowdown until it ends', async () => {
     const machine = new Machine();
     const always = (us: number) => ({ fromUs: us, toUs: us });
     const every = (us: number) => ({ read: always(us), write: always(us), sync: always(us) });
@@ -365,7 +365,7 @@ describe('faults', () => {
     expect(await took()).toBe(20);
   });
 
-  it('leave what hung at a stalled device to chance when the process is killed', async () => {
+  it('apply a hung write completely, partly or not at all when the process is killed', async () => {
     const left = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
       const machine = new Machine(seed);
@@ -381,7 +381,7 @@ describe('faults', () => {
     expect([...left].sort()).toEqual(['', 'a', 'ab']);
   });
 
-  it('flip bits where they are told to, for good', async () => {
+  it('flip the requested bits durably', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       const file = await disk.open('/f', { create: true });

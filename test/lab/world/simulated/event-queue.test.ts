@@ -14,7 +14,7 @@ function drain(queue: EventQueue): ScheduledEvent[] {
 const nothing = (): void => {};
 
 describe('the event queue', () => {
-  it('gives events by time, those of one moment in order of insertion, and no cancelled one', () => {
+  it('returns events by time, then by insertion order, and skips cancelled ones', () => {
     fc.assert(
       fc.property(
         fc.array(fc.record({ atUs: fc.nat(20), cancelled: fc.boolean() }), { maxLength: 300 }),
@@ -35,7 +35,7 @@ describe('the event queue', () => {
     );
   });
 
-  it('keeps its order when thousands of cancelled events are thrown out', () => {
+  it('keeps its order when thousands of cancelled events are compacted away', () => {
     const queue = new EventQueue();
     const events = Array.from({ length: 5000 }, (_, i) => queue.push((i * 7919) % 1000, '', nothing));
     for (const [i, event] of events.entries()) if (i % 5 !== 0) queue.cancel(event);
@@ -48,7 +48,7 @@ describe('the event queue', () => {
     }
   });
 
-  it('takes a second cancel, and a cancel after the event, as nothing', () => {
+  it('ignores cancelling an event twice or after it ran', () => {
     const queue = new EventQueue();
     const first = queue.push(1, 'first', nothing);
     const second = queue.push(2, 'second', nothing);

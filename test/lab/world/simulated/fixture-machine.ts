@@ -7,7 +7,7 @@ import type { Database } from '../../../../src/doors/database.ts';
 import type { Disk } from '../../../../src/doors/disk.ts';
 import { play } from './play.ts';
 
-/** A machine with a disk and databases, and one process after another on it. */
+/** A test machine with a disk and databases. A new process starts after each crash. */
 export class Machine {
   readonly simulation: Simulation;
   readonly device: SimulatedDevice;
@@ -37,7 +37,7 @@ export class Machine {
     return this.#current.openDatabase(directory);
   }
 
-  /** The process dies, with the power or without, and the next one begins. */
+  /** Kills the process, with or without a power loss, and starts the next one. */
   crash(options: { readonly power: boolean }): void {
     this.program.kill();
     this.files.crash(options);
@@ -45,7 +45,7 @@ export class Machine {
     this.#current = this.#start();
   }
 
-  /** A second process beside the first. */
+  /** Starts a second process while the first keeps running. */
   neighbour(): { program: SimulatedProcess; disk: Disk; openDatabase: (directory: string) => Database } {
     return this.#start();
   }
@@ -64,7 +64,7 @@ export class Machine {
 export const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 export const bytes = (content: string): Uint8Array => new Uint8Array(Buffer.from(content, 'latin1'));
 
-/** The code a promise rejects with, or 'resolved'. */
+/** Returns the error code that a promise rejects with, or 'resolved'. */
 export const codeOf = (promise: Promise<unknown>): Promise<unknown> =>
   promise.then(
     () => 'resolved',

@@ -8,7 +8,7 @@ const SYNC: AbstractBatchOptions<Uint8Array, Uint8Array> & { readonly sync: bool
 const NO_SPACE = { code: 'LEVEL_IO_ERROR', message: expect.stringMatching(/No space left on device/) };
 
 describe('a full disk', () => {
-  it('tells what room there is, at once, and whatever fails or hangs elsewhere', async () => {
+  it('reports its free space without delay, even while reads are failing', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       expect(await disk.space('/')).toEqual({ freeBytes: Infinity, totalBytes: Infinity });
@@ -27,7 +27,7 @@ describe('a full disk', () => {
     });
   });
 
-  it('takes what fits of an append and refuses the rest, until there is room again', async () => {
+  it('writes the part of an append that fits and fails with ENOSPC, until space is free again', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       const file = await disk.open('/f', { create: true });
@@ -43,7 +43,7 @@ describe('a full disk', () => {
     });
   });
 
-  it('overwrites what it holds, syncs, reads and makes names', async () => {
+  it('still allows overwrites, syncs, reads and creating files', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       const file = await disk.open('/f', { create: true });
@@ -59,7 +59,7 @@ describe('a full disk', () => {
     });
   });
 
-  it('has the room of what is removed or cut', async () => {
+  it('regains the space of removed and truncated files', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       const file = await disk.open('/f', { create: true });
@@ -76,7 +76,7 @@ describe('a full disk', () => {
     });
   });
 
-  it('is as full as the fuller of two faults says, and has endless room without any', () => {
+  it('uses the smaller capacity of two faults, and has unlimited space without any', () => {
     const { device } = new Machine();
     expect(device.room).toBe(Number.POSITIVE_INFINITY);
     const [few, fewer] = [device.fill(9), device.fill(3)];
@@ -88,7 +88,7 @@ describe('a full disk', () => {
     expect(device.room).toBe(Number.POSITIVE_INFINITY);
   });
 
-  it('never has more on it than fits, also of a write that was cut short', async () => {
+  it('never exceeds its capacity, even through an interrupted write', async () => {
     for (let seed = 0; seed < 30; seed++) {
       const machine = new Machine(seed);
       await machine.play(async (disk) => {
@@ -103,7 +103,7 @@ describe('a full disk', () => {
 });
 
 describe('a database on a full disk', () => {
-  it('fails every later write of its handle, also with room again, until it is reopened', async () => {
+  it('fails every later write on the handle until it is reopened, even if space is free again', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -121,7 +121,7 @@ describe('a database on a full disk', () => {
     });
   });
 
-  it('does not open: LevelDB begins a new log each time', async () => {
+  it('fails to open, because LevelDB starts a new log each time', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -135,7 +135,7 @@ describe('a database on a full disk', () => {
     });
   });
 
-  it('shares the room of its machine with the files there', async () => {
+  it('shares the free space with the files on the same machine', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       const db = machine.openDatabase('/db');

@@ -34,7 +34,7 @@ addressingConformance({ describe, it }, 'simulated', (): ConformanceFixture => {
 
 const INCARNATION = '00000000000000aa';
 
-describe('a machine of a simulated network', () => {
+describe('a machine on a simulated network', () => {
   const world = () => {
     const { simulation, network } = newNetwork();
     const arrived: string[] = [];
@@ -58,7 +58,7 @@ describe('a machine of a simulated network', () => {
     return { network, start, send };
   };
 
-  it('has its name for an address unless it is given another', async () => {
+  it('uses its name as its address unless it is given another', async () => {
     const { start, send } = world();
     const a = await start('a', 'a');
     const b = await start('b', 'b', '10.0.0.2:7001');
@@ -68,7 +68,7 @@ describe('a machine of a simulated network', () => {
     expect(await send(b, 'a', 'a')).toEqual(['a']);
   });
 
-  it('is cut off by its name, whatever its address, both ways', async () => {
+  it('is partitioned by its name regardless of its address, in either direction', async () => {
     const { network, start, send } = world();
     const a = await start('a', 'a');
     const b = await start('b', 'b', 'elsewhere');
@@ -81,7 +81,7 @@ describe('a machine of a simulated network', () => {
     expect(await send(b, 'a', 'a')).toEqual([]);
   });
 
-  it('is found at another of its addresses, and by none of them around a cut, whichever way', async () => {
+  it('is reachable at an alternative address, but not through a partition in either direction', async () => {
     const { network, start, send } = world();
     const a = await start('a', 'a');
     await start('b', 'b', 'elsewhere');
@@ -97,7 +97,7 @@ describe('a machine of a simulated network', () => {
     expect(await send(a, 'b', 'b', 'elsewhere')).toEqual(['elsewhere']);
   });
 
-  it('may run a second process under the id of another, with links of its own', async () => {
+  it('can use the replica id of another machine, and has its own links', async () => {
     const { network, start, send } = world();
     const a = await start('a', 'a');
     await start('b', 'b');

@@ -18,7 +18,7 @@ interface Station {
 class Cluster {
   readonly simulation: Simulation;
   readonly network: SimulatedNetwork;
-  /** `receiver: round @ moment`. */
+  /** Every delivered message, with its receiver, sender, heartbeat round and arrival time. */
   readonly arrived: {
     readonly at: string;
     readonly from: string;
@@ -68,7 +68,7 @@ function heartbeat(from: string, to: string, round: number, boot = 1): Envelope 
 }
 
 describe('a simulated network', () => {
-  it('brings each message once, within its latency', async () => {
+  it('delivers each message once, within the latency range', async () => {
     const cluster = new Cluster();
     const [a, b] = [await cluster.start('n1'), await cluster.start('n2')];
     for (let round = 1; round <= 50; round++) a.transport.send(heartbeat('n1', 'n2', round));
@@ -85,7 +85,7 @@ describe('a simulated network', () => {
     expect(cluster.network.stats()).toMatchObject({ sent: 51, delivered: 51, lost: 0, cut: 0 });
   });
 
-  it('reorders when latencies differ, and keeps the order when they do not', async () => {
+  it('reorders messages when the latency varies, and keeps their order when it is constant', async () => {
     const sorted = async (quality: Partial<LinkQuality>): Promise<boolean> => {
       const cluster = new Cluster(quality);
       const a = await cluster.start('n1');
@@ -100,7 +100,7 @@ describe('a simulated network', () => {
     expect(await sorted({ latency: { fromUs: 100, toUs: 100 } })).toBe(true);
   });
 
-  it('copies: what changes in the sender afterwards never reaches the receiver', async () => {
+  it("copies messages, so the sender's later changes do not reach the receiver", async () => {
     const cluster = new Cluster();
     const a = await cluster.start('n1');
     const b = cluster.network.endpoint('n2');
@@ -124,7 +124,7 @@ describe('a simulated network', () => {
     expect(received[0]?.message).toMatchObject({ entries: [{ payload: Uint8Array.of(1, 2, 3) }] });
   });
 
-  it('loses and duplicates about as often as told', async () => {
+  it('loses and duplicates messages at about the configured rates', async () => {
     const cluster = new Cluster({ lossPerMille: 250, duplicatePerMille: 100 });
     const a = await cluster.start('n1');
     await cluster.start('n2');
@@ -140,7 +140,7 @@ describe('a simulated network', () => {
     expect(new Set(cluster.rounds('n2')).size).toBe(2000 - lost);
   });
 
-  it('cuts one way only, what is under way included, until healed', async () => {
+  it('drops messages in one direction only, including those in flight, until the partition heals', async () => {
     const cluster = new Cluster();
     const [a, b] = [await cluster.start('n1'), await cluster.start('n2')];
     a.transport.send(heartbeat('n1', 'n2', 1));
@@ -159,7 +159,7 @@ describe('a simulated network', () => {
     expect(cluster.rounds('n2')).toEqual([4]);
   });
 
-  it('keeps a link cut until the last of overlapping cuts is healed, each counted once', async () => {
+  it('keeps a link partitioned until all overlapping partitions heal, and ignores healing one twice', async () => {
     const { network } = new Cluster();
     const link = { from: 'n1', to: 'n2' };
     const healFirst = network.cut([link, { from: 'n2', to: 'n1' }]);
@@ -172,7 +172,7 @@ describe('a simulated network', () => {
     expect(network.isCut(link)).toBe(false);
   });
 
-  it('changes single links, the latest change counting, and restores them in any order', async () => {
+  it('applies the latest override of a link, and removes overrides in any order', async () => {
     const cluster = new Cluster({ latency: { fromUs: 100, toUs: 100 } });
     const a = await cluster.start('n1');
     await cluster.start('n2');
@@ -199,7 +199,7 @@ describe('a simulated network', () => {
     expect(await tookUs('n2')).toBe(100);
   });
 
-  it('lets messages to a dead process vanish, and those of a dead sender arrive', async () => {
+  it('drops messages to a dead process, and delivers those that a sender sent before it died', async () => {
     const cluster = new Cluster();
     const [a, b] = [await cluster.start('n1'), await cluster.start('n2')];
     a.transport.send(heartbeat('n1', 'n2', 1));
@@ -212,7 +212,7 @@ describe('a simulated network', () => {
     expect(cluster.network.stats().unanswered).toBe(1);
   });
 
-  it('brings messages to the process that listens when they arrive, a later boot too', async () => {
+  it('delivers a message to the process that is listening on arrival, even if it started later', async () => {
     const cluster = new Cluster();
     const [a, b] = [await cluster.start('n1'), await cluster.start('n2')];
     a.transport.send(heartbeat('n1', 'n2', 1));
@@ -222,7 +222,7 @@ describe('a simulated network', () => {
     expect(cluster.rounds('n2')).toEqual([1]);
   });
 
-  it('holds messages for a paused process until it is resumed, in order of arrival', async () => {
+  it('holds messages for a paused process, and delivers them in arrival order when it resumes', async () => {
     const cluster = new Cluster();
     const [a, b] = [await cluster.start('n1'), await cluster.start('n2')];
     b.program.pause();
@@ -236,7 +236,7 @@ describe('a simulated network', () => {
     expect(cluster.rounds('n2')).toEqual([1, 2, 3]);
   });
 
-  it('drops messages to unknown peers, counted, and all of them once closed', async () => {
+  it('drops and counts messages to unknown peers, and drops all messages of a closed transport', async () => {
     const cluster = new Cluster();
     const [a, b] = [await cluster.start('n1'), await cluster.start('n2')];
     a.transport.send(heartbeat('n1', 'n9', 1));
@@ -249,7 +249,7 @@ describe('a simulated network', () => {
     expect(cluster.arrived).toEqual([]);
   });
 
-  it('lets an address be taken over only when nobody alive listens there', async () => {
+  it('lets a process listen on an address only if no live process is listening there', async () => {
     const cluster = new Cluster();
     const first = await cluster.start('n1');
     await expect(cluster.start('n1', 2)).rejects.toThrow(/address n1 is in use/);
@@ -266,7 +266,7 @@ describe('a simulated network', () => {
     await cluster.start('n1', 4);
   });
 
-  it('fails the run when bytes do not decode, since this network never damages any', async () => {
+  it('fails the run if a frame does not decode, because the network never corrupts bytes', async () => {
     const simulation = new Simulation({ seed: 1 });
     const network = new SimulatedNetwork({
       simulation,
@@ -291,7 +291,7 @@ describe('a simulated network', () => {
     await expect(simulation.run()).rejects.toThrow(/no envelope/);
   });
 
-  it('gives one digest for one seed, and others for others', async () => {
+  it('produces the same digest for the same seed, and a different one for another seed', async () => {
     const digest = async (seed: number): Promise<string> => {
       const cluster = new Cluster({ lossPerMille: 100, duplicatePerMille: 100 }, seed);
       const stations = await Promise.all(IDS.map((id) => cluster.start(id)));
@@ -307,17 +307,17 @@ describe('a simulated network', () => {
     expect(await digest(1)).not.toBe(await digest(2));
   });
 
-  it('refuses probabilities and latencies out of bounds', () => {
+  it('refuses probabilities and latencies that are out of range', () => {
     const { network } = new Cluster();
     for (const lossPerMille of [-1, 1001, 0.5]) {
-      expect(() => new Cluster({ lossPerMille })).toThrow(/whole per mille, 0 to 1000/);
+      expect(() => new Cluster({ lossPerMille })).toThrow(/integers from 0 to 1000/);
       expect(() => network.override([{ from: 'n1', to: 'n2' }], { lossPerMille })).toThrow(RangeError);
     }
     expect(() => new Cluster({ latency: { fromUs: 5, toUs: 1 } })).toThrow(/a link's latency/);
   });
 });
 
-it('a link with little bandwidth carries what is large for long, and what is urgent beside it', async () => {
+it('a low-bandwidth link queues large frames, while urgent frames bypass the queue', async () => {
   const cluster = new Cluster({ latency: { fromUs: 0, toUs: 0 }, bytesPerSecond: 1_000_000 });
   const arrived: [number, number][] = [];
   const endpoint = { machine: 'n2', identity: null, listening: true, looksFor: () => false };
@@ -334,7 +334,7 @@ it('a link with little bandwidth carries what is large for long, and what is urg
     [500_000, 500_000],
     [100_000, 600_000],
   ]);
-  // What would wait behind more than a queue holds never leaves.
+  // Frames that would exceed the queue's size limit are dropped.
   for (let megabytes = 0; megabytes < 20; megabytes += 1) {
     cluster.network.transmit(route, new Uint8Array(1_048_576));
   }

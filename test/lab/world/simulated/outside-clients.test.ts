@@ -22,7 +22,7 @@ const served = (operations: readonly Operation[], fromMs: number, toMs: number):
   return [...new Set(answered.map(({ client }) => client))].sort();
 };
 
-it('a client outside shares the links of the machine beside it, and others do not', async () => {
+it("a partition cuts off the external clients that share the partitioned machine's links, and no other client", async () => {
   const operations = await run(`
 cluster: {replicas: 3}
 workload: {clients: 4, operations-per-second: 40, timeout: 1s, outside: half}
@@ -30,13 +30,13 @@ duration: 10s
 timeline:
   - {at: 3s, for: 4s, partition: n3}
 `);
-  // Client 2 stands beside n3, and 0 beside n1.
+  // Client 2 shares the links of n3, and client 0 those of n1.
   expect(served(operations, 1_000, 4_000)).toEqual([0, 1, 2, 3]);
   expect(served(operations, 6_000, 7_900)).toEqual([0, 1, 3]);
   expect(served(operations, 8_200, 14_000)).toEqual([0, 1, 2, 3]);
 });
 
-it('what clients outside send again after a broken connection takes effect once', async () => {
+it('a command that an external client resends after a broken connection takes effect once', async () => {
   const operations = await run(`
 cluster: {replicas: 3, election-timeout: 150ms..300ms, heartbeat: 30ms}
 workload: {clients: 3, operations-per-second: 60, lost-answers: 20%, outside: all}
@@ -47,7 +47,7 @@ timeline:
   expect(served(operations, 0, 20_000)).toEqual([0, 1, 2]);
 });
 
-it('clients outside miss all machines at once that lose their power at once', async () => {
+it('external clients recover when all machines lose power at the same time', async () => {
   const operations = await run(`
 cluster: {replicas: 5, election-timeout: 150ms..300ms, heartbeat: 30ms}
 workload: {clients: 8, operations-per-second: 80, timeout: 1s, outside: all}
@@ -59,8 +59,8 @@ timeline:
   expect(served(operations, 3_500, 12_000)).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
 });
 
-it('clients outside that wait for a leader miss machines that lose their power meanwhile', async () => {
-  // Only some of them wait for long enough to have nothing under way.
+it('external clients that are waiting for a leader recover when the machines lose power in the meantime', async () => {
+  // Try several seeds, because only some clients wait long enough to have no request in flight.
   for (const seed of [1, 2, 3, 4, 5, 6]) {
     const operations = await run(
       `

@@ -1,6 +1,6 @@
 import type { Simulation } from '../../../../lab/world/simulated/simulation.ts';
 
-/** Runs a simulation until the script has finished, and gives what it returned or throws what it threw. */
+/** Runs a simulation until the script finishes, and returns the script's result or rethrows its error. */
 export async function play<T>(simulation: Simulation, script: () => Promise<T>): Promise<T> {
   let settle: (() => T) | null = null;
   script().then(
@@ -18,7 +18,7 @@ export async function play<T>(simulation: Simulation, script: () => Promise<T>):
   return (settle as () => T)();
 }
 
-/** What becomes of a promise within the time given. */
+/** Runs the simulation for `us` microseconds, and returns the state of the promise. */
 export async function stateAfter(
   simulation: Simulation,
   promise: Promise<unknown>,

@@ -17,7 +17,7 @@ function begin(): {
 }
 
 describe('a simulated process', () => {
-  it('gets what was scheduled for it, when it is due', async () => {
+  it('runs each scheduled callback when it is due', async () => {
     const { simulation, program, seen, note } = begin();
     program.schedule(5, 'x', 'input', note('x'));
     program.deliver('y', 'input', note('y'));
@@ -26,7 +26,7 @@ describe('a simulated process', () => {
     expect(program.state).toBe('running');
   });
 
-  it('gets nothing any more once it is killed', async () => {
+  it('runs no callbacks after it is killed', async () => {
     const { simulation, program, seen, note } = begin();
     program.schedule(5, 'x', 'timer', note('x'));
     program.kill();
@@ -37,7 +37,7 @@ describe('a simulated process', () => {
     expect(program.alive).toBe(false);
   });
 
-  it('gets nothing while it is paused, and all of it afterwards: due timers first, then input, each in order', async () => {
+  it('runs no callbacks while paused, and on resume runs timers first and then input, each in order', async () => {
     const { simulation, program, seen, note } = begin();
     program.pause();
     program.schedule(1, 'input 1', 'input', note('input 1'));
@@ -55,7 +55,7 @@ describe('a simulated process', () => {
     expect(seen).toEqual(['timer 2@50', 'timer 4@50', 'input 1@50', 'input 3@50', 'late@90']);
   });
 
-  it('is held up again by a pause that comes before what waited has arrived', async () => {
+  it('holds the remaining callbacks again if it is paused while catching up', async () => {
     const { simulation, program, seen, note } = begin();
     program.pause();
     program.deliver('a', 'input', () => {
@@ -71,7 +71,7 @@ describe('a simulated process', () => {
     expect(seen).toEqual(['a@0', 'b@10']);
   });
 
-  it('loses what waited when it is killed while paused', async () => {
+  it('discards held callbacks if it is killed while paused', async () => {
     const { simulation, program, seen, note } = begin();
     program.pause();
     program.deliver('a', 'input', note('a'));
@@ -80,7 +80,7 @@ describe('a simulated process', () => {
     expect(seen).toEqual([]);
   });
 
-  it('tells those who asked of its death, once, in order', () => {
+  it('calls its onKill callbacks once, in registration order', () => {
     const { program, seen, note } = begin();
     program.onKill(note('first'));
     program.onKill(note('second'));
@@ -89,7 +89,7 @@ describe('a simulated process', () => {
     expect(seen).toEqual(['first@0', 'second@0']);
   });
 
-  it('cannot be paused, resumed or watched when it is dead', () => {
+  it('throws on pause(), resume() and onKill() once it is dead', () => {
     const { program } = begin();
     program.kill();
     expect(() => program.pause()).toThrow(/n1 is dead/);

@@ -6,13 +6,13 @@ const draws = (random: SimulatedRandom, count = 20): number[] =>
   Array.from({ length: count }, () => random.integer(0, 1_000_000));
 
 describe('seeded randomness', () => {
-  it('draws the same from the same seed and stream, on every machine', () => {
+  it('produces the same values for the same seed and stream, on every platform', () => {
     const random = SimulatedRandom.fromSeed(7).stream('network');
     expect(draws(random, 5)).toEqual(draws(SimulatedRandom.fromSeed(7).stream('network'), 5));
     expect(draws(SimulatedRandom.fromSeed(7), 3)).toEqual(GOLDEN);
   });
 
-  it('draws otherwise from another seed, another name and another path', () => {
+  it('produces different values for a different seed, stream name or stream path', () => {
     const seven = SimulatedRandom.fromSeed(7);
     const streams = [
       seven,
@@ -26,7 +26,7 @@ describe('seeded randomness', () => {
     expect(seen.size).toBe(streams.length);
   });
 
-  it('gives a stream that draws from its parent or sibling do not move', () => {
+  it('gives each stream values that do not depend on the use of its parent or siblings', () => {
     const quiet = SimulatedRandom.fromSeed(1).stream('disk');
     const busy = SimulatedRandom.fromSeed(1);
     draws(busy);
@@ -34,7 +34,7 @@ describe('seeded randomness', () => {
     expect(draws(busy.stream('disk'))).toEqual(draws(quiet));
   });
 
-  it('stays within every range, ends included where they are', () => {
+  it('keeps integers within their range, and includes both ends of a duration range', () => {
     fc.assert(
       fc.property(
         fc.integer(),
@@ -55,7 +55,7 @@ describe('seeded randomness', () => {
     expect([...ends].sort()).toEqual([5, 6]);
   });
 
-  it('never says yes at 0 per mille, always at 1000, and about half the time at 500', () => {
+  it('chance() is never true at 0 per mille, always at 1000, and about half the time at 500', () => {
     const random = SimulatedRandom.fromSeed(3);
     const yes = (perMille: number): number =>
       Array.from({ length: 1000 }, () => random.chance(perMille)).filter(Boolean).length;
@@ -65,14 +65,14 @@ describe('seeded randomness', () => {
     expect(yes(500)).toBeLessThan(600);
   });
 
-  it('gives as many bytes as asked for, of all values', () => {
+  it('returns the requested number of bytes, covering all byte values', () => {
     const bytes = SimulatedRandom.fromSeed(4).bytes(10_000);
     expect(bytes).toHaveLength(10_000);
     expect(new Set(bytes).size).toBe(256);
     expect(SimulatedRandom.fromSeed(4).bytes(0)).toHaveLength(0);
   });
 
-  it('refuses what it cannot draw from, and says why', () => {
+  it('refuses invalid seeds and ranges with a descriptive error', () => {
     const random = SimulatedRandom.fromSeed(1);
     for (const seed of [0.5, Number.NaN, Number.POSITIVE_INFINITY, 2 ** 53]) {
       expect(() => SimulatedRandom.fromSeed(seed)).toThrow(/safe integer/);
@@ -96,5 +96,5 @@ function draws6(): number[] {
   return Array.from({ length: 60 }, () => random.duration({ fromUs: 5, toUs: 6 }));
 }
 
-/** Draws are part of every seed's meaning: changing them changes what every recorded seed replays. */
+/** The expected first values for seed 7. If they change, every recorded seed replays a different run. */
 const GOLDEN = [460773, 905178, 315197];

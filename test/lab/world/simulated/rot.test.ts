@@ -8,7 +8,7 @@ const SYNC: BatchOptions = Object.freeze({ sync: true });
 const all = (): boolean => true;
 const randomOf = (seed: number): SimulatedRandom => SimulatedRandom.fromSeed(seed).stream('rot');
 
-/** Synced, with a name that stays: three sectors, each by a sync of its own. */
+/** Creates a durable file of three sectors, each written with its own sync. */
 async function threeSectors(machine: Machine, path = '/f'): Promise<void> {
   await machine.play(async (disk) => {
     const file = await disk.open(path, { create: true });
@@ -20,8 +20,8 @@ async function threeSectors(machine: Machine, path = '/f'): Promise<void> {
   });
 }
 
-describe('rot of files', () => {
-  it('changes a durable byte, or a whole sector to zeros, for every reader and for good', async () => {
+describe('bit rot in simulated files', () => {
+  it('permanently changes one durable byte or zeroes one sector', async () => {
     const kinds = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
       const machine = new Machine(seed);
@@ -40,11 +40,11 @@ describe('rot of files', () => {
       machine.crash({ power: true });
       expect(text(machine.files.inspect('/f'))).toBe(text(after));
     }
-    // The last sync's sector may have a bit flipped, and is never zeroed: that would look like a torn write.
+    // The last synced sector may have a bit flipped but is never zeroed, which would look like a torn write.
     expect([...kinds].sort()).toEqual(['bit', 'sector 0', 'sector 1']);
   });
 
-  it('leaves alone what was not synced, in bytes and in names', async () => {
+  it('does not affect unsynced bytes, or files whose name is unsynced', async () => {
     for (let seed = 0; seed < 50; seed++) {
       const machine = new Machine(seed);
       await machine.play(async (disk) => {
@@ -61,7 +61,7 @@ describe('rot of files', () => {
     }
   });
 
-  it('spares a durable byte that an unsynced write covers', async () => {
+  it('does not affect a durable byte that an unsynced write covers', async () => {
     for (let seed = 0; seed < 50; seed++) {
       const machine = new Machine(seed);
       await machine.play(async (disk) => {
@@ -76,7 +76,7 @@ describe('rot of files', () => {
     }
   });
 
-  it('hits only the files that are meant, in as many places as are asked for', async () => {
+  it('affects only the selected files, in the requested number of locations', async () => {
     const machine = new Machine();
     await threeSectors(machine);
     await threeSectors(machine, '/other');
@@ -99,9 +99,9 @@ describe('rot of files', () => {
   });
 });
 
-describe('rot of a database', () => {
+describe('bit rot in a simulated database', () => {
   const key = (at: number): Uint8Array => bytes(String.fromCharCode(97 + at));
-  /** Puts a to f, then overwrites b and deletes c; each batch is synced. */
+  /** Puts keys a to f, overwrites b, deletes c, and puts z. Each batch is synced. */
   const fill = async (machine: Machine): Promise<void> => {
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -123,7 +123,7 @@ describe('rot of a database', () => {
     return shown(machine);
   };
 
-  it('does, once it is reopened, whatever LevelDB was seen to do', async () => {
+  it('produces every kind of damage that was observed in the real LevelDB', async () => {
     const whole = 'a1 b2 d1 e1 f1 z9';
     const seen = { vanished: 0, olderReturned: 0, deletedReturned: 0, differs: 0, empty: 0 };
     for (let seed = 0; seed < 150; seed++) {
@@ -132,7 +132,7 @@ describe('rot of a database', () => {
       expect(machine.databases.rot(1, randomOf(seed))).toBe(1);
       const running = shown(machine);
       const after = await reopened(machine);
-      // A run of lost records never ends with the last one: only a database that opens empty loses that.
+      // The last batch is never lost on its own, only when the database opens empty.
       if (after !== '') expect(after).toMatch(/z./);
       const isFlipped = running !== whole;
       if (isFlipped) {
@@ -141,13 +141,13 @@ describe('rot of a database', () => {
       } else if (after === '') seen.empty += 1;
       else if (/c1/.test(after)) seen.deletedReturned += 1;
       else if (/b1/.test(after)) seen.olderReturned += 1;
-      // Of puts alone, perhaps ones that were overwritten later.
+      // Only puts were lost, possibly ones that were overwritten later.
       else seen.vanished += 1;
     }
     for (const [what, times] of Object.entries(seen)) expect([what, times > 3]).toEqual([what, true]);
   });
 
-  it('has nothing to rot before anything is durable', async () => {
+  it('has no effect before any data is durable', async () => {
     const machine = new Machine();
     expect(machine.databases.rot(3, randomOf(1))).toBe(0);
     await machine.play(async () => {
@@ -157,7 +157,7 @@ describe('rot of a database', () => {
     expect(await reopened(machine)).toBe('a1');
   });
 
-  it('does not open any more once all of it rotted, while whoever has it open goes on; one in its place does', async () => {
+  it('prevents reopening if it affects all data, until the directory is moved away; an open handle keeps its contents', async () => {
     const machine = new Machine();
     await fill(machine);
     expect(machine.databases.rot('all', randomOf(1))).toBe(1);

@@ -18,14 +18,14 @@ const scenario = (text: string) =>
     file: 'test.yaml',
   });
 
-/** The gate runs all of each; here the first part of it, twice. */
+/** CI runs each scenario in full. This test runs only the first part of each, twice. */
 const BRIEF_MS = 10_000;
-/** Of one that overloads its replicas, which takes as long as all others together. */
+/** A shorter limit for the overload scenario, which otherwise takes as long as all the others together. */
 const BRIEF_OVERLOAD_MS = 5_000;
 
 describe('every shipped scenario', () => {
   it.each(shipped.map((one) => [one.name, one] as const))(
-    '%s holds, and its bytes are those of its seed',
+    '%s passes, and gives identical results for the same seed',
     async (_name, whole) => {
       const briefMs = whole.workload.overload === null ? BRIEF_MS : BRIEF_OVERLOAD_MS;
       const timeline = whole.timeline.filter(({ atMs }) => atMs < briefMs);
@@ -39,35 +39,35 @@ describe('every shipped scenario', () => {
     180_000,
   );
 
-  it('snapshot-catch-up resumes a transfer that lost its leader', async () => {
+  it('snapshot-catch-up resumes a snapshot transfer after the leader is lost', async () => {
     const one = shipped.find(({ name }) => name === 'snapshot-catch-up');
     if (one === undefined) throw new Error('snapshot-catch-up is not shipped');
     const demanding = { ...one, expect: { ...one.expect, snapshotResumed: true } };
     expect((await runScenario(demanding, { seed: 7 })).violation).toBeNull();
-    // Nothing interrupts the transfer where nobody takes the leader away.
+    // Without the fault on the leader, the transfer is never interrupted and so is never resumed.
     const uninterrupted = { ...demanding, timeline: one.timeline.slice(0, 2) };
     expect((await runScenario(uninterrupted, { seed: 7 })).violation?.checker).toBe('snapshot-resumed');
   });
 
-  it('lease-beyond-drift shows a stale read, and whose clock is to blame', async () => {
+  it('lease-beyond-drift produces a stale read, and names the replica whose clock caused it', async () => {
     const one = shipped.find(({ name }) => name === 'lease-beyond-drift');
     if (one === undefined) throw new Error('lease-beyond-drift is not shipped');
     const { shown, injections } = await runScenario(one, { seed: 3 });
     const struck = injections.find(({ what }) => what.startsWith('clock: '))?.on[0];
     expect(shown).toMatch(/cannot be put in one order/);
     expect(shown).toContain(
-      `made clocks (of ${struck}) drift by 80%, and the replicas were told 10% at most`,
+      `made the clocks of ${struck} drift by 80%, but the replicas were configured for at most 10%`,
     );
-    // Where a stale read is not what is wanted, it is a violation, with the same words.
+    // If the scenario does not expect a stale read, it is a violation with the same message.
     const unwanted = { ...one, expect: { ...one.expect, staleRead: false } };
     const { violation } = await runScenario(unwanted, { seed: 3 });
     expect(violation).toMatchObject({ checker: 'linearizability', sentence: shown });
-    // Where every clock keeps what was declared, none is found, and that is said.
+    // If the configured bound covers the drift, no read is stale, and the unmet expectation is reported.
     const within = { ...one, cluster: { ...one.cluster, clockDriftPerMille: 900 } };
     expect((await runScenario(within, { seed: 3 })).violation?.checker).toBe('stale-read');
   });
 
-  it('disk-full has nobody step aside without a reserve, and writes fail where there is no time for it', async () => {
+  it('disk-full passes, but fails if there is no reserve or if the disk fills up all at once', async () => {
     const one = shipped.find(({ name }) => name === 'disk-full');
     if (one === undefined) throw new Error('disk-full is not shipped');
     const timeline = one.timeline.slice(0, 1).map((step) => ({ ...step, forMs: 5_000 }));
@@ -85,23 +85,23 @@ describe('every shipped scenario', () => {
     expect((await found({ ...brief, timeline: atOnce }))?.sentence).toMatch(/^a write of n[123] failed/);
   });
 
-  it('has other bytes with another seed', async () => {
+  it('has a different digest with a different seed', async () => {
     const first = await runScenario(scenario(''), { seed: 7 });
     const other = await runScenario(scenario(''), { seed: 8 });
     expect(other.digest).not.toBe(first.digest);
   });
 });
 
-describe('trouble of every kind', () => {
+describe('a simulated cluster under faults', () => {
   it.each([
     [
       'a lossy, slow network',
       'network: {latency: 1ms..80ms, loss: 10%, duplicate: 10%}\nexpect: {recovery-within: 20s}',
     ],
     ['a crash of the leader', 'timeline: [{at: 3s, for: 2s, crash: leader}]'],
-    ['a power cut of everybody', 'timeline: [{at: 3s, for: 1s, crash: {on: all, power: true}}]'],
+    ['a power loss on all machines', 'timeline: [{at: 3s, for: 1s, crash: {on: all, power: true}}]'],
     ['a disk that hangs', 'timeline: [{at: 3s, for: 3s, disk: {on: one follower, hang: true}}]'],
-    ['slow disks everywhere', 'timeline: [{at: 3s, for: 4s, disk: {on: all, latency: 20ms..60ms}}]'],
+    ['slow disks on all machines', 'timeline: [{at: 3s, for: 4s, disk: {on: all, latency: 20ms..60ms}}]'],
     [
       'clocks that all run too fast',
       'duration: 24s\ntimeline: [{at: 3s, for: 15s, clock: {on: all, rate: 1.5}}]\nexpect: {settles-within: 3s}',
@@ -115,70 +115,70 @@ describe('trouble of every kind', () => {
       'duration: 24s\ntimeline: [{at: 3s, for: 15s, clock: {on: one follower, rate: 10}}]\nexpect: {settles-within: 3s}',
     ],
     [
-      'a leader whose clock runs ten times too slow, which is beyond every bound',
+      'a leader whose clock runs ten times too slow, which exceeds any drift bound',
       'duration: 24s\ntimeline: [{at: 3s, for: 15s, clock: {on: leader, rate: 0.1}}]\nexpect: {settles-within: 5s}',
     ],
-    ['a leader that stands still', 'timeline: [{at: 3s, for: 3s, pause: leader}]'],
+    ['a paused leader', 'timeline: [{at: 3s, for: 3s, pause: leader}]'],
     ['failing reads', 'cluster: {limits: {cache: 0B}}\ntimeline: [{at: 3s, disk: {on: all, fail: read}}]'],
-    ['a full disk of the leader', 'timeline: [{at: 3s, for: 3s, disk: {on: leader, full: true}}]'],
+    ['a full disk on the leader', 'timeline: [{at: 3s, for: 3s, disk: {on: leader, full: true}}]'],
     [
-      'databases on disks that are nearly full',
+      'LevelDB on disks that are nearly full',
       'cluster: {backend: level}\ntimeline: [{at: 3s, for: 2s, disk: {on: all, full: 2KiB}}]',
     ],
     [
-      'disks that run full in the middle of snapshots',
+      'disks that fill up during snapshots',
       'cluster: {snapshots: {entries: 20, keep-entries: 5}}\ntimeline: [{at: 3s, for: 2s, disk: {on: all, full: 1KiB}}]',
     ],
     [
-      'power cuts, one after another',
+      'repeated power losses',
       'timeline: [{at: 2s, for: 100ms, every: 700ms, times: 8, crash: {on: all, power: true}}]',
     ],
     ['failing syncs', 'timeline: [{at: 3s, disk: {on: all, fail: sync}}]'],
     ['a one-way partition', 'timeline: [{at: 3s, for: 4s, partition: {on: leader, direction: incoming}}]'],
     ['a clock that runs fast', 'timeline: [{at: 2s, for: 5s, clock: {on: leader, rate: 1.5}}]'],
     [
-      'the level backend',
+      'a power loss with the LevelDB backend',
       'cluster: {backend: level}\ntimeline: [{at: 3s, for: 1s, crash: {on: all, power: true}}]',
     ],
     [
-      'compressed blocks on two shards',
+      'a crash with compressed blocks on two shards',
       'cluster: {codec: gzip, shards: 2}\ntimeline: [{at: 3s, for: 1s, crash: {on: minority}}]',
     ],
     [
-      'a single replica',
+      'a power loss on a single replica',
       'cluster: {replicas: 1}\ntimeline: [{at: 3s, for: 1s, crash: {on: n1, power: true}}]',
     ],
-    ['a disk emptied while nobody leads', 'timeline: [{at: 3s, for: 1s, wipe: leader}]'],
+    ["a wipe of the leader's disk", 'timeline: [{at: 3s, for: 1s, wipe: leader}]'],
     [
-      'an emptied disk of the level backend',
+      'a wiped disk with the LevelDB backend',
       'cluster: {backend: level, snapshots: {entries: 50, keep-entries: 5}}\ntimeline: [{at: 3s, for: 1s, wipe: follower}]',
     ],
     [
-      'a power cut of everybody, with snapshots under way',
+      'a power loss on all machines during snapshots',
       'cluster: {snapshots: {entries: 20, keep-entries: 5}}\n' +
         'timeline: [{at: 3s, for: 1s, crash: {on: all, power: true}}, {at: 6s, for: 1s, crash: {on: all, power: true}}]',
     ],
     [
-      'a disk that fails in the middle of snapshots',
+      'a disk that fails during snapshots',
       'cluster: {backend: level, snapshots: {entries: 20, keep-entries: 5}}\n' +
         'timeline: [{at: 3s, disk: {on: all, fail: sync, times: 3}}, {at: 6s, disk: {on: follower, fail: write, times: 2}}]',
     ],
     [
-      'a leader cut off in the middle of a change of the membership',
+      'a leader that is partitioned during a membership change',
       'cluster: {spares: 2}\nnetwork: {latency: 10ms..40ms}\n' +
         'timeline: [{at: 3s, membership: {add: [n4, n5]}}, {at: 3100ms, for: 3s, partition: leader}]\nexpect: {recovery-within: 20s}',
     ],
     [
-      'a crash of everybody in the middle of a change of the membership',
+      'a power loss on all machines during a membership change',
       'cluster: {spares: 2}\nnetwork: {latency: 10ms..40ms}\n' +
         'timeline: [{at: 3s, membership: {add: [n4, n5], remove: leader}}, {at: 3400ms, for: 1s, crash: {on: all, power: true}}]\n' +
         'expect: {recovery-within: 20s}',
     ],
     [
-      'five replicas without a minority',
+      'a partition of a minority of five replicas',
       'cluster: {replicas: 5}\ntimeline: [{at: 3s, for: 3s, partition: minority}]',
     ],
-  ])('%s is survived', async (_name, text) => {
+  ])('survives %s', async (_name, text) => {
     for (let seed = 1; seed <= runs(1); seed += 1) {
       const result = await runScenario(scenario(text), { seed });
       expect(result.violation).toBeNull();
@@ -187,8 +187,8 @@ describe('trouble of every kind', () => {
   });
 });
 
-describe('a run', () => {
-  it('tells of a bound that is not kept, and shows the last steps', async () => {
+describe('a scenario run', () => {
+  it('reports an outage that exceeds unavailable-at-most', async () => {
     const tight = scenario(
       'timeline: [{at: 3s, for: 4s, partition: leader}]\nexpect: {unavailable-at-most: 20ms}',
     );
@@ -197,7 +197,7 @@ describe('a run', () => {
     expect(violation?.sentence).toMatch(/clients waited \d+.* ms with nothing acknowledged.*at most 20 ms/);
   });
 
-  it('tells when the majority has no new leader in time', async () => {
+  it('reports that the majority did not elect a new leader in time, with a trace of the last steps', async () => {
     const tight = scenario(
       'timeline: [{at: 3s, for: 4s, partition: leader}]\nexpect: {new-leader-within: 5ms}',
     );
@@ -215,24 +215,26 @@ describe('a run', () => {
     expect(lastAt).toBeLessThanOrEqual(struckAt + 5);
   });
 
-  it('tells when a leader cut off does not step down in time', async () => {
+  it('reports that a partitioned leader did not step down in time', async () => {
     const tight = scenario(
       'timeline: [{at: 3s, for: 4s, partition: leader}]\nexpect: {step-down-within: 5ms}',
     );
     expect((await runScenario(tight, { seed: 1 })).violation?.checker).toBe('step-down-within');
   });
 
-  it('tells when a change of the membership does not come about in time, and why', async () => {
+  it('reports that a membership change did not complete in time, and why', async () => {
     const stuck = scenario(
       'cluster: {spares: 1}\ntimeline: [{at: 2s, crash: majority}, {at: 3s, membership: {add: n4}}]\n' +
         'expect: {membership-within: 3s}',
     );
     const { violation } = await runScenario(stuck, { seed: 1 });
     expect(violation?.checker).toBe('membership-within');
-    expect(violation?.sentence).toMatch(/^within 3000 ms after \d+.* \(add n4\): /);
+    expect(violation?.sentence).toMatch(
+      /^the membership change \(add n4\) requested at \d+.* did not complete within 3000 ms: /,
+    );
   });
 
-  it('tells when a log, or a disk, outgrows its bound', async () => {
+  it('reports that a log or a disk exceeded its size limit', async () => {
     const text = (bound: string): string =>
       `cluster: {snapshots: {entries: 50, keep-entries: 10}}\nexpect: {${bound}}`;
     const check = async (bound: string): Promise<string | undefined> =>
@@ -247,13 +249,13 @@ describe('a run', () => {
     expect(await check('disk-at-most: 512KiB')).toBeUndefined();
   });
 
-  it('tells when the cluster does not recover', async () => {
+  it('reports that the cluster did not recover in time', async () => {
     const dead = scenario('timeline: [{at: 3s, crash: {on: majority}}]\nexpect: {recovery-within: 20ms}');
     expect((await runScenario(dead, { seed: 1 })).violation?.checker).toBe('recovery-within');
   });
 
-  it('tells when replicas agree again but no client was served in time', async () => {
-    // About one call in a second: the replicas are back at once, the next acknowledgement is not.
+  it('reports that no client was served in time, even though the replicas converged', async () => {
+    // At about one call per second, the replicas recover at once but the next acknowledgement is too late.
     const quiet = scenario(
       'workload: {clients: 1, operations-per-second: 1}\n' +
         'timeline: [{at: 3s, for: 1s, pause: leader}]\nexpect: {recovery-within: 20ms}',
@@ -263,7 +265,7 @@ describe('a run', () => {
     expect(violation?.sentence).toMatch(/^no operation called after the last fault/);
   });
 
-  it('ends when it is told to', async () => {
+  it('rejects when its signal is aborted', async () => {
     const signal = AbortSignal.abort(new Error('enough'));
     await expect(runScenario(scenario(''), { seed: 1, signal })).rejects.toThrow('enough');
   });

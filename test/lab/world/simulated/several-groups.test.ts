@@ -29,7 +29,7 @@ timeline:
 `;
 
 describe('a scenario with several groups', () => {
-  it('has clients in each, some of them rarely, and all are served after the faults', async () => {
+  it('runs clients in every group, at a low rate in some, and serves them all after the faults', async () => {
     const { run, groups } = await play(restarts);
     expect(run.outcome.violation).toBeNull();
     const asked = groups.map(({ clients }) => clients.history.counts().acknowledged);
@@ -38,18 +38,18 @@ describe('a scenario with several groups', () => {
     expect(run.outcome.operations.acknowledged).toBeGreaterThan(asked.reduce((sum, count) => sum + count));
   });
 
-  it('spreads the leaders, and lets a group rest that nobody asks', async () => {
+  it('spreads the leaders across machines, and lets idle groups quiesce', async () => {
     const { stage, groups } = await play('duration: 5s\ncluster: {groups: 3}');
     const leaders = [stage.cluster, ...groups.map(({ replicas }) => replicas)].map((one) => one.leader());
     expect(leaders).toEqual(['n1', 'n2', 'n3']);
     await stage.runUntil(stage.nowMs + 5_000, () => false);
     const { sent } = stage.cluster.network.stats();
     await stage.runUntil(stage.nowMs + 1_000, () => false);
-    // One word each way between each two hosts, ten times a second.
+    // Only host heartbeats remain: one in each direction between each pair of hosts, ten times per second.
     expect(stage.cluster.network.stats().sent - sent).toBeLessThanOrEqual(60);
   });
 
-  it('opens a replica again whose state machine threw, and leaves the others alone', async () => {
+  it('reopens a replica whose state machine threw, without stopping the other groups', async () => {
     const { run, stage, killed } = await play(
       'duration: 9s\ncluster: {groups: 3}\nworkload: {operations-per-second: 10}\n' +
         'timeline: [{at: 2s, every: 1s, times: 5, state-machine: {on: n2, throw: 1}}]',
@@ -57,7 +57,7 @@ describe('a scenario with several groups', () => {
     );
     expect(run.outcome.violation).toBeNull();
     expect(stage.cluster.machine('n2').troubles.thrown).toBe(5);
-    // Only where it was that of the first group the process starts anew.
+    // The process restarts only when the first group's state machine is the one that threw.
     expect(killed.length).toBeLessThan(5);
   });
 });

@@ -14,7 +14,7 @@ const failureOf = (run: Promise<unknown>): Promise<SimulationFailed> =>
   );
 
 describe('virtual time', () => {
-  it('jumps from event to event and stands still in each', async () => {
+  it('jumps from event to event, and does not advance within an event', async () => {
     const simulation = new Simulation({ seed: 1 });
     const seen: [string, number][] = [];
     const note = (name: string) => () => seen.push([name, simulation.nowUs]);
@@ -35,7 +35,7 @@ describe('virtual time', () => {
     expect(simulation.pending).toBe(0);
   });
 
-  it('stops at a moment, after the events of that moment, and goes on from there', async () => {
+  it('stops at a given time after running the events at that time, and can continue from there', async () => {
     const simulation = new Simulation({ seed: 1 });
     const seen: number[] = [];
     for (const at of [10, 20, 21, 30]) simulation.schedule(at, 'e', () => seen.push(at));
@@ -47,7 +47,7 @@ describe('virtual time', () => {
     expect(simulation.nowUs).toBe(100);
   });
 
-  it('stops at once when its condition holds, and after a number of events', async () => {
+  it('stops as soon as its condition holds, or after a given number of events', async () => {
     const simulation = new Simulation({ seed: 1 });
     let count = 0;
     for (let i = 0; i < 500; i++) simulation.schedule(i, 'e', () => count++);
@@ -61,7 +61,7 @@ describe('virtual time', () => {
     expect(count).toBe(500);
   });
 
-  it('runs no cancelled event', async () => {
+  it('does not run a cancelled event', async () => {
     const simulation = new Simulation({ seed: 1 });
     const event = simulation.schedule(5, 'never', () => expect.unreachable());
     simulation.schedule(1, 'cancel', () => simulation.cancel(event));
@@ -69,7 +69,7 @@ describe('virtual time', () => {
     expect(simulation.nowUs).toBe(1);
   });
 
-  it('drains all that an event set off before the next one, however many awaits that is', async () => {
+  it("drains all of an event's microtasks and ticks before the next event, however many awaits there are", async () => {
     const simulation = new Simulation({ seed: 1 });
     const seen: string[] = [];
     const deep = async (name: string, awaits: number): Promise<void> => {
@@ -92,16 +92,16 @@ describe('virtual time', () => {
     expect(seen).toEqual(['a', 'a done', 'b', 'b done', 'c', 'c done']);
   });
 
-  it('refuses delays and moments that cannot be', async () => {
+  it('refuses invalid delays, stop times and options, and concurrent runs', async () => {
     const simulation = new Simulation({ seed: 1 });
     for (const delay of [-1, 0.5, Number.NaN, Number.POSITIVE_INFINITY]) {
-      expect(() => simulation.schedule(delay, 'x', () => {})).toThrow(/whole microseconds.*'x'/);
+      expect(() => simulation.schedule(delay, 'x', () => {})).toThrow(/integer number of microseconds.*'x'/);
     }
     simulation.schedule(10, 'e', () => {});
     await simulation.run();
-    await expect(simulation.run({ atUs: 9 })).rejects.toThrow(/cannot run back to 9 µs from 10 µs/);
+    await expect(simulation.run({ atUs: 9 })).rejects.toThrow(/cannot run backwards to 9 µs from 10 µs/);
     const running = simulation.run({ atUs: 20 });
-    await expect(simulation.run()).rejects.toThrow(/running already/);
+    await expect(simulation.run()).rejects.toThrow(/already running/);
     await running;
     expect(() => new Simulation({ seed: 0.5 })).toThrow(RangeError);
     expect(() => new Simulation({ seed: 1, traceLines: 0 })).toThrow(/at least one line/);
@@ -109,7 +109,7 @@ describe('virtual time', () => {
 });
 
 describe('the digest and the trace', () => {
-  /** A program whose whole course hangs on chance; `awaits` is what must not matter. */
+  /** Runs a program whose behaviour depends on the seed. The result must not depend on `awaits`. */
   async function course(seed: number, awaits: number): Promise<{ digest: string; trace: string[] }> {
     const simulation = new Simulation({ seed, traceLines: 10 });
     const random = simulation.random.stream('course');
@@ -125,7 +125,7 @@ describe('the digest and the trace', () => {
     return { digest: simulation.digest(), trace: simulation.trace() };
   }
 
-  it('are equal for equal seeds, whatever the number of awaits, and differ for others', async () => {
+  it('are equal for equal seeds regardless of the number of awaits, and differ for different seeds', async () => {
     const first = await course(7, 0);
     expect(await course(7, 0)).toEqual(first);
     expect(await course(7, 1)).toEqual(first);
@@ -134,7 +134,7 @@ describe('the digest and the trace', () => {
     expect(first.digest).toMatch(/^[0-9a-f]{64}$/);
   });
 
-  it('are equal for two runs that take turns in one process', async () => {
+  it('are unaffected when several simulations are interleaved in one process', async () => {
     const alone = await course(3, 0);
     expect(await Promise.all([course(3, 2), course(4, 0), course(3, 5)])).toEqual([
       alone,
@@ -143,7 +143,7 @@ describe('the digest and the trace', () => {
     ]);
   });
 
-  it('take in time, label, line and bytes, each of them', async () => {
+  it("depend on each event's time and label, and on each recorded line and byte", async () => {
     const digestOf = async (delay: number, label: string, line: string, bytes: number[]): Promise<string> => {
       const simulation = new Simulation({ seed: 1 });
       simulation.schedule(delay, label, () => {
@@ -164,7 +164,7 @@ describe('the digest and the trace', () => {
     expect(new Set(digests).size).toBe(digests.length);
   });
 
-  it('can be asked for in between, and take lines and bytes of any length', () => {
+  it('can be read at any point, and accept lines and bytes of any length', () => {
     const simulation = new Simulation({ seed: 1 });
     const seen = new Set<string>([simulation.digest()]);
     for (const length of [0, 1, 8 * 1024, 8 * 1024 + 1, 70_000]) {
@@ -177,7 +177,7 @@ describe('the digest and the trace', () => {
     expect(seen.size).toBe(11);
   });
 
-  it('keep the last lines with their moments, oldest first', async () => {
+  it('keep the most recent lines with their times, oldest first', async () => {
     const simulation = new Simulation({ seed: 1, traceLines: 3 });
     expect(simulation.trace()).toEqual([]);
     for (let i = 1; i <= 5; i++) simulation.schedule(i * 700_000, 'e', () => simulation.record(`line ${i}`));
@@ -189,7 +189,7 @@ describe('the digest and the trace', () => {
 });
 
 describe('a failing simulation', () => {
-  it('rejects with what an event threw, and when and where', async () => {
+  it("rejects with the error that an event threw, its time and the event's label", async () => {
     const simulation = new Simulation({ seed: 1 });
     const cause = new TypeError('boom');
     simulation.schedule(1_500_000, 'the bad one', () => {
@@ -207,7 +207,7 @@ describe('a failing simulation', () => {
     expect(await failureOf(simulation.run())).toBe(failure);
   });
 
-  it('rejects with a rejection that nobody handles', async () => {
+  it('rejects after an unhandled rejection', async () => {
     const simulation = new Simulation({ seed: 1 });
     const cause = new Error('lost');
     simulation.schedule(1, 'e', () => {
@@ -237,7 +237,7 @@ describe('a failing simulation', () => {
     }
   });
 
-  it('lays a stray rejection at the door of the run that caused it', async () => {
+  it('attributes an unhandled rejection to the simulation that caused it, not to a concurrent one', async () => {
     const good = new Simulation({ seed: 1 });
     const bad = new Simulation({ seed: 2 });
     for (let i = 1; i < 300; i++) good.schedule(i, 'e', () => {});
@@ -248,7 +248,7 @@ describe('a failing simulation', () => {
     expect(ofBad.status).toBe('rejected');
   });
 
-  it("gives the process's own listeners back when it is done", async () => {
+  it("restores the process's previous unhandledRejection listeners when it ends", async () => {
     const before = process.rawListeners('unhandledRejection');
     const simulation = new Simulation({ seed: 1 });
     simulation.schedule(1, 'e', () => void Promise.reject(new Error('lost')));
@@ -256,7 +256,7 @@ describe('a failing simulation', () => {
     expect(process.rawListeners('unhandledRejection')).toEqual(before);
   });
 
-  it('fails by order too, and keeps the first reason', async () => {
+  it('rejects after fail() is called, and keeps the first cause', async () => {
     const simulation = new Simulation({ seed: 1 });
     simulation.schedule(1, 'e', () => {
       simulation.fail('first', 'a check');
@@ -277,12 +277,12 @@ describe('a failing simulation', () => {
     expect(failure.during).toBe('the stop condition');
   });
 
-  it('fails when a moment never ends', async () => {
+  it('fails when events keep running without virtual time advancing', async () => {
     const simulation = new Simulation({ seed: 1 });
     const again = (): void => {
       simulation.schedule(0, 'again', again);
     };
     again();
-    expect((await failureOf(simulation.run())).message).toMatch(/time does not move on/);
+    expect((await failureOf(simulation.run())).message).toMatch(/without virtual time advancing/);
   });
 });

@@ -9,7 +9,7 @@ const change = fc.oneof(
   fc.constantFrom('copy', 'view'),
 );
 
-test('a table counts the bytes of all its keys and values, whatever is put, deleted, copied or viewed', () => {
+test("a sorted table's byte count equals the size of its keys and values after any puts, deletes, copies and views", () => {
   fc.assert(
     fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
       let table = new SortedTable();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Simulation } from '../../../../lab/world/simulated/simulation.ts';
 
-it('prints how many events it runs a second', async () => {
+it('prints how many events per second the simulation runs', async () => {
   const simulation = new Simulation({ seed: 1 });
   const random = simulation.random.stream('actors');
   const actor = async (name: string): Promise<void> => {
@@ -15,6 +15,6 @@ it('prints how many events it runs a second', async () => {
   const begin = process.hrtime.bigint();
   await simulation.run({ eventsMax: 300_000 });
   const seconds = Number(process.hrtime.bigint() - begin) / 1e9;
-  console.log(`simulated kernel: ${Math.round(300_000 / seconds)} events a second`);
+  console.log(`simulation engine: ${Math.round(300_000 / seconds)} events per second`);
   expect(simulation.events).toBe(320_000);
 });

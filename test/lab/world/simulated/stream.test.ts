@@ -3,7 +3,7 @@ import { SimulatedNetwork } from '../../../../lab/world/simulated/network.ts';
 import { Simulation } from '../../../../lab/world/simulated/simulation.ts';
 import { SimulatedStream } from '../../../../lab/world/simulated/stream.ts';
 
-it('a stream delivers everything once and in order, over a link that loses half of it and is cut for a while', async () => {
+it('a simulated stream delivers everything once and in order, despite 50% loss and a temporary partition', async () => {
   const simulation = new Simulation({ seed: 1 });
   const network = new SimulatedNetwork({
     simulation,

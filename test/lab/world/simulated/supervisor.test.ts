@@ -14,7 +14,7 @@ async function begin() {
 }
 
 it.each(['read', 'write', 'sync'] as const)(
-  'a replica that a failing %s kept from opening is started again, until it opens',
+  'a replica that fails to open because of a failing disk %s is restarted until it opens',
   async (operation) => {
     const { checked, cluster, pass } = await begin();
     cluster.failDisk('n2', operation, 3);
@@ -26,7 +26,7 @@ it.each(['read', 'write', 'sync'] as const)(
   },
 );
 
-it('one that finds its disk full is started again, too, but not while a fault keeps it down', async () => {
+it('a replica that fails to open on a full disk is restarted, but not while a fault keeps it down', async () => {
   const { checked, cluster, pass } = await begin();
   const endFull = cluster.fillDisk('n2', 0);
   cluster.restart('n2');

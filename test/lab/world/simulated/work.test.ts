@@ -14,12 +14,12 @@ function begin(): { simulation: Simulation; program: SimulatedProcess; work: Sim
 }
 
 describe('simulated off-thread work', () => {
-  it.each(formats)('gives back what it compressed: %s', async (format) => {
+  it.each(formats)('decompresses to the original data: %s', async (format) => {
     const { simulation, work } = begin();
     const { compress, decompress } = work[format];
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 200 }),
-      // Runs of any length, which are what it shortens.
+      // Runs of equal bytes of any length, because those are what the encoding shortens.
       fc
         .array(fc.tuple(fc.nat(3), fc.nat(600)), { maxLength: 5 })
         .map((runs) => Uint8Array.from(runs.flatMap(([byte, times]) => Array(times).fill(byte)))),
@@ -32,7 +32,7 @@ describe('simulated off-thread work', () => {
     );
   });
 
-  it('shortens runs of equal bytes, and little else', async () => {
+  it('shortens runs of equal bytes, but not data without runs', async () => {
     const { simulation, work } = begin();
     const lengthOf = async (data: Uint8Array): Promise<number> =>
       (await play(simulation, () => work.gzip.compress(data))).length;
@@ -40,7 +40,7 @@ describe('simulated off-thread work', () => {
     expect(await lengthOf(Uint8Array.from({ length: 10_000 }, (_, i) => i))).toBeGreaterThan(10_000);
   });
 
-  it.each(formats)('refuses a flipped bit, a lost tail and bytes after the end: %s', async (format) => {
+  it.each(formats)('refuses a flipped bit, truncated input and trailing bytes: %s', async (format) => {
     const { simulation, work } = begin();
     const { compress, decompress } = work[format];
     const data = new TextEncoder().encode('rafttttttt');
@@ -59,7 +59,7 @@ describe('simulated off-thread work', () => {
     await refused(Uint8Array.from([...framed, 0]));
   });
 
-  it('refuses data of another length, and what the other format made', async () => {
+  it('refuses data of the wrong length, and data compressed in the other format', async () => {
     const { simulation, work } = begin();
     const framed = await play(simulation, () => work.gzip.compress(new Uint8Array(100)));
     for (const length of [99, 101]) {
@@ -71,7 +71,7 @@ describe('simulated off-thread work', () => {
     expect(await play(simulation, () => work.gzip.decompress(framed, 100))).toHaveLength(100);
   });
 
-  it('takes its time, and never answers a dead process', async () => {
+  it('takes virtual time, and never completes for a dead process', async () => {
     const { simulation, program, work } = begin();
     expect(await stateAfter(simulation, work.gzip.compress(new Uint8Array(1)), 49)).toBe('pending');
     const second = work.gzip.compress(new Uint8Array(1));
@@ -81,7 +81,7 @@ describe('simulated off-thread work', () => {
     expect(await stateAfter(simulation, third, 10_000)).toBe('pending');
   });
 
-  it('refuses a latency that goes backwards', () => {
+  it('refuses a latency range whose start is after its end', () => {
     const { simulation, program } = begin();
     const random = simulation.random.stream('work');
     expect(() => simulatedWork(program, random, { latency: { fromUs: 2, toUs: 1 } })).toThrow(
