@@ -15,24 +15,40 @@ const sound: Envelope = {
   message: heartbeat,
 };
 
-describe('an envelope is dropped', () => {
+describe('the core drops an envelope', () => {
   test.each<[string, Partial<Envelope>, DropReason]>([
-    ['of another cluster', { clusterId: 'another' }, 'wrong-cluster'],
-    ['of no cluster', { clusterId: null }, 'wrong-cluster'],
-    ['of another group', { group: 'other' }, 'wrong-group'],
-    ['for another replica', { to: { id: 'n3', incarnation: 'n1-incarnation' } }, 'not-for-this-incarnation'],
-    ['for the disk it had before', { to: { id: 'n1', incarnation: 'emptied' } }, 'not-for-this-incarnation'],
-    ['for an unknown incarnation', { to: { id: 'n1', incarnation: null } }, 'not-for-this-incarnation'],
-    ['from itself', { from: replica('n1') }, 'malformed'],
-    ['from no countable boot', { from: replica('n2', 1.5) }, 'malformed'],
-    ['that is a bootstrap query', { message: { kind: 'BootstrapQuery', members: [] } }, 'unexpected-in-role'],
+    ['from another cluster', { clusterId: 'another' }, 'wrong-cluster'],
+    ['without a cluster id', { clusterId: null }, 'wrong-cluster'],
+    ['from another group', { group: 'other' }, 'wrong-group'],
     [
-      'that is a bootstrap answer',
+      'addressed to another replica',
+      { to: { id: 'n3', incarnation: 'n1-incarnation' } },
+      'not-for-this-incarnation',
+    ],
+    [
+      'addressed to an earlier incarnation of the replica',
+      { to: { id: 'n1', incarnation: 'emptied' } },
+      'not-for-this-incarnation',
+    ],
+    [
+      "that does not name the receiver's incarnation",
+      { to: { id: 'n1', incarnation: null } },
+      'not-for-this-incarnation',
+    ],
+    ['whose sender is the replica itself', { from: replica('n1') }, 'malformed'],
+    ['whose boot number is not an integer', { from: replica('n2', 1.5) }, 'malformed'],
+    [
+      'that carries a BootstrapQuery',
+      { message: { kind: 'BootstrapQuery', members: [] } },
+      'unexpected-in-role',
+    ],
+    [
+      'that carries a BootstrapAnswer',
       { message: { kind: 'BootstrapAnswer', empty: true, otherMembers: null } },
       'unexpected-in-role',
     ],
     [
-      'that asks for entries which a disk lost',
+      'that carries a RepairRequest',
       {
         message: {
           kind: 'RepairRequest',
@@ -46,7 +62,7 @@ describe('an envelope is dropped', () => {
       'unexpected-in-role',
     ],
     [
-      'that brings entries which a disk lost',
+      'that carries a RepairAnswer',
       {
         message: {
           kind: 'RepairAnswer',
@@ -58,7 +74,7 @@ describe('an envelope is dropped', () => {
       'unexpected-in-role',
     ],
     [
-      'that hands on proposals',
+      'that carries a ProposeRequest',
       {
         message: {
           kind: 'ProposeRequest',
@@ -78,7 +94,7 @@ describe('an envelope is dropped', () => {
     expect(n1.said()).toEqual([]);
   });
 
-  test('from a boot before one that was heard', () => {
+  test('whose boot number is lower than one already received from that sender', () => {
     const n1 = new Single();
     n1.hearEnvelope(sound).hearEnvelope({ ...sound, from: replica('n2', 2) });
     expect(n1.state.drops).toEqual({ 'stale-boot': 1 });
@@ -86,7 +102,7 @@ describe('an envelope is dropped', () => {
     expect(n1.state.boots).toMatchObject([{ member: { id: 'n2', incarnation: 'n2-incarnation' }, boot: 4 }]);
   });
 
-  test('by a replica that belongs to no cluster yet, until it adopted one', () => {
+  test('while the replica has not adopted a cluster id, and accepts it afterwards', () => {
     const n1 = new Single({ entries: [], cluster: null });
     n1.hearEnvelope(sound).hearEnvelope({ ...sound, clusterId: null });
     expect(n1.state.drops).toEqual({ 'wrong-cluster': 2 });
@@ -96,7 +112,7 @@ describe('an envelope is dropped', () => {
   });
 });
 
-describe('a message with numbers that cannot be is malformed', () => {
+describe('message validation', () => {
   const append = {
     kind: 'AppendEntries',
     term: 2,
@@ -137,30 +153,30 @@ describe('a message with numbers that cannot be is malformed', () => {
     leadershipTransfer: false,
   } as const;
   test.each<[string, Message]>([
-    ['a term below zero', { ...heartbeat, term: -1 } as Message],
-    ['a term that is no integer', { kind: 'VoteResponse', term: 1.5, granted: true }],
-    ['a term that is no number', { kind: 'VoteResponse', term: Number.NaN, granted: true }],
-    ['a term beyond counting', { kind: 'VoteResponse', term: 2 ** 60, granted: true }],
-    ['a leader of term 0', { ...append, term: 0 }],
-    ['a heartbeat of round 0', { kind: 'Heartbeat', term: 2, round: 0, leaderCommit: 0, freshness: null }],
-    ['a candidate of term 0', { ...request, term: 0 }],
-    ['a last entry without a term', { ...request, lastLogTerm: 0 }],
-    ['a term without a last entry', { ...request, lastLogIndex: 0 }],
-    ['a previous entry without a term', { ...append, prevLogTerm: 0 }],
-    ['a gap after the previous entry', { ...append, entries: [command(3, 2)] }],
+    ['a negative term', { ...heartbeat, term: -1 } as Message],
+    ['a non-integer term', { kind: 'VoteResponse', term: 1.5, granted: true }],
+    ['a term that is NaN', { kind: 'VoteResponse', term: Number.NaN, granted: true }],
+    ['a term above the safe integer range', { kind: 'VoteResponse', term: 2 ** 60, granted: true }],
+    ['term 0 in AppendEntries', { ...append, term: 0 }],
+    ['round 0 in a heartbeat', { kind: 'Heartbeat', term: 2, round: 0, leaderCommit: 0, freshness: null }],
+    ['term 0 in RequestVote', { ...request, term: 0 }],
+    ['a lastLogIndex but no lastLogTerm', { ...request, lastLogTerm: 0 }],
+    ['a lastLogTerm but no lastLogIndex', { ...request, lastLogIndex: 0 }],
+    ['a prevLogIndex but no prevLogTerm', { ...append, prevLogTerm: 0 }],
+    ['a gap between prevLogIndex and the first entry', { ...append, entries: [command(3, 2)] }],
     ['a gap between entries', { ...append, entries: [command(2, 2), command(4, 2)] }],
-    ['terms that fall', { ...append, prevLogTerm: 2, entries: [command(2, 1)] }],
-    ['an entry of a later term than the leader’s', { ...append, entries: [command(2, 3)] }],
-    ['a previous term later than the leader’s', { ...append, prevLogTerm: 3 }],
-    ['an entry’s term that is no number', { ...append, entries: [command(2, Number.NaN)] }],
-    ['a commit index below zero', { ...append, leaderCommit: -1 }],
-    ['a match beyond what was verified', { ...accepted, matchIndex: 2 }],
-    ['a match below zero', { ...accepted, matchIndex: -1 }],
-    ['a hint without a term', { ...rejected, hintIndex: 1 }],
-    ['a promise below zero', { ...answer, promiseMs: -1, stamp: 0 }],
-    ['a match beyond what was verified, in a heartbeat’s answer', { ...answer, matchIndex: 2 }],
-    ['a kind from the future', { kind: 'Telepathy', term: 2 } as unknown as Message],
-  ])('%s', (_what, message) => {
+    ['decreasing entry terms', { ...append, prevLogTerm: 2, entries: [command(2, 1)] }],
+    ["an entry whose term is higher than the leader's", { ...append, entries: [command(2, 3)] }],
+    ["a prevLogTerm higher than the leader's term", { ...append, prevLogTerm: 3 }],
+    ['an entry whose term is NaN', { ...append, entries: [command(2, Number.NaN)] }],
+    ['a negative commit index', { ...append, leaderCommit: -1 }],
+    ['matchIndex above verifiedIndex', { ...accepted, matchIndex: 2 }],
+    ['a negative matchIndex', { ...accepted, matchIndex: -1 }],
+    ['a hintIndex but no hintTerm', { ...rejected, hintIndex: 1 }],
+    ['a negative promiseMs', { ...answer, promiseMs: -1, stamp: 0 }],
+    ['matchIndex above verifiedIndex in a heartbeat response', { ...answer, matchIndex: 2 }],
+    ['an unknown kind', { kind: 'Telepathy', term: 2 } as unknown as Message],
+  ])('drops a message with %s as malformed', (_what, message) => {
     const n1 = new Single();
     n1.now = 600;
     n1.hear('n2', message);
@@ -169,7 +185,7 @@ describe('a message with numbers that cannot be is malformed', () => {
     expect(n1.state.boots).toEqual([]);
   });
 
-  test('and no message whatever makes the core throw, but a proof that Raft was broken', () => {
+  test('random messages never make the core throw anything but an InvariantViolation', () => {
     const number = fc.oneof(fc.integer({ min: -1, max: 6 }), fc.constantFrom(0.5, Number.NaN, 2 ** 53));
     const message = fc.record({
       kind: fc.constantFrom(
@@ -211,7 +227,7 @@ describe('a message with numbers that cannot be is malformed', () => {
       readId: fc.record({ boot: number, sequence: number }),
       lease: fc.boolean(),
       index: number,
-      // Mostly of the right kind, or none would ever be complete.
+      // Most values are valid. Otherwise no snapshot transfer would ever complete.
       snapshot: fc.record({
         index: fc.constantFrom(3, 4, 5, 6, -1, 0, Number.NaN),
         term: fc.constantFrom(1, 2, 2, 0, 0.5),
@@ -249,7 +265,7 @@ describe('a message with numbers that cannot be is malformed', () => {
           const entries = fields.entries.map(([index, term]) => command(index, term));
           try {
             n1.at(n1.now);
-            // Most chunks come from the leader of the term, or none would get far.
+            // Most chunks come from the leader of the current term. Otherwise nearly all would be dropped.
             const { hardState, leader } = n1.state;
             const isChunk = fields.kind === 'InstallSnapshot' && ms % 4 > 0;
             const term = isChunk ? hardState.term : fields.term;
@@ -258,7 +274,7 @@ describe('a message with numbers that cannot be is malformed', () => {
             if (ms % 3 > 0) n1.persistAll();
             if (ms % 5 > 0) store(n1);
           } catch (error) {
-            // Two leaders of one term, or a conflict below the commit index: random leaders do that.
+            // Random messages can claim two leaders for one term, or a conflict below the commit index.
             if (error instanceof InvariantViolation) return;
             throw error;
           }
@@ -267,7 +283,7 @@ describe('a message with numbers that cannot be is malformed', () => {
       },
     );
     fc.assert(neverThrows, { numRuns: 250 });
-    // That all this is not for nothing is counted on messages that are always the same.
+    // Run again with a fixed seed, and check that the messages really reach the core's handlers.
     acted = 0;
     received = 0;
     fc.assert(neverThrows, { numRuns: 800, seed: 3 });

@@ -6,10 +6,14 @@ import type { Envelope } from '../../src/raft/message.ts';
 import type { RaftOptions } from '../../src/raft/options.ts';
 import { Cluster } from './cluster.ts';
 
-/** A cluster whose membership changes. Replicas have one letter each: `founders` are in entry 1, `newcomers` empty. */
+/**
+ * A test cluster with helpers for membership changes. Each replica id is one letter. The replicas in
+ * `initialVoters` start with the first configuration (entry 1), and those in `newcomers` start with an empty
+ * log.
+ */
 export class ChangingCluster extends Cluster {
-  constructor(founders: string, newcomers = '', options: Partial<RaftOptions> = {}) {
-    super([...founders, ...newcomers], { founders: [...founders], options });
+  constructor(initialVoters: string, newcomers = '', options: Partial<RaftOptions> = {}) {
+    super([...initialVoters, ...newcomers], { initialVoters: [...initialVoters], options });
   }
 
   change(id: string, change: MembershipChange, expected: ConfigurationId | null = null) {
@@ -28,12 +32,16 @@ export class ChangingCluster extends Cluster {
     return currentConfiguration(this.core(id).state);
   }
 
-  /** `voters|outgoing|learners`, as letters. */
+  /**
+   * Returns the replica's current configuration as `voters|outgoing|learners`, with one letter per member.
+   */
   membersAt(id: string): string {
     return namesIn(this.configurationOf(id));
   }
 
-  /** All configurations that came into force on a replica, in order. */
+  /**
+   * Returns every configuration that took effect on the replica, oldest first, in the format of `membersAt`.
+   */
   history(id: string): string[] {
     return this.eventsOf(id, 'configuration-changed').map(({ configuration }) => namesIn(configuration));
   }
@@ -51,10 +59,10 @@ export class ChangingCluster extends Cluster {
     return this.core(id).state.commitIndex;
   }
 
-  /** Runs until `holds`, at most two minutes. */
+  /** Runs the cluster until `condition` is true. Throws after two minutes of simulated time. */
   runUntil(holds: () => boolean, passes?: (envelope: Envelope) => boolean): void {
     for (let turn = 0; !holds(); turn += 1) {
-      if (turn > 12_000) throw new Error('what was waited for does not come');
+      if (turn > 12_000) throw new Error('the condition was not met within two minutes of simulated time');
       this.run(10, passes);
     }
   }
@@ -64,7 +72,7 @@ export function namesIn({ voters, outgoing, learners }: Configuration): string {
   return [voters, outgoing, learners].map((set) => set.map(({ id }) => id).join('')).join('|');
 }
 
-/** Messages between these replicas pass, and no others. */
+/** Returns a message filter that delivers only the messages between these replicas. */
 export function among(ids: string): (envelope: Envelope) => boolean {
   return ({ from, to }) => ids.includes(from.id) && ids.includes(to.id);
 }

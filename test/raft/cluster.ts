@@ -31,7 +31,7 @@ import {
 import { clusterId, configurationEntry, group, replica, runsOf, votersOf } from './sample-log.ts';
 import { seeded } from './seeded.ts';
 
-/** What an open finds. */
+/** Returns the state that opening a storage would recover from this disk. */
 function recoveredFrom(disk: FakeDisk): RaftStart['recovered'] {
   return {
     hardState: disk.hardState,
@@ -43,7 +43,10 @@ function recoveredFrom(disk: FakeDisk): RaftStart['recovered'] {
   };
 }
 
-/** A clock of its own: it read `reads` at `at`, and runs so many times as fast as the cluster's. */
+/**
+ * A replica's local clock. It showed `reads` at cluster time `at`, and runs at `rate` times the speed of the
+ * cluster's clock.
+ */
 export interface FakeClock {
   at: number;
   reads: number;
@@ -54,37 +57,51 @@ export interface FakeReplica {
   readonly id: string;
   readonly clock: FakeClock;
   disk: FakeDisk;
-  /** null while crashed. */
+  /** The replica's Raft core, or null while the replica is crashed. */
   core: Raft | null;
   applying: ApplyEffect | null;
   appliesAtOnce: boolean;
   loads: LoadEffect[];
   snapshotLoads: LoadSnapshotEffect[];
   restoring: RestoreEffect | null;
-  /** What its state machine was given, in this life of the process. */
+  /**
+   * The entries that the state machine has applied since the process started, including those from a
+   * snapshot.
+   */
   applied: Entry[];
   readonly events: RaftEvent[];
-  /** Granted, the latest last. */
+  /** The reads that the core has granted, oldest first. */
   readonly reads: ReadGrantedEffect[];
 }
 
-/** Bare cores joined by a list of messages, fake disks and one clock. Nothing happens by itself. */
+/**
+ * A test cluster of Raft cores with fake disks, a list of messages as its network, and a simulated clock. No
+ * message is delivered and no time passes until the test asks for it.
+ */
 export class Cluster {
   now = 0;
-  /** Sent and neither delivered nor dropped, oldest first. */
+  /** The messages in flight (sent, but neither delivered nor dropped), oldest first. */
   network: Envelope[] = [];
   readonly replicas: FakeReplica[];
   readonly options: RaftOptions;
-  /** Stopped, as by SIGSTOP: their time goes on, and what comes waits. */
+  /**
+   * The replicas that are paused as if by SIGSTOP, each with the messages that arrived during the pause.
+   * Their clocks keep running.
+   */
   readonly paused = new Map<string, Envelope[]>();
   readonly #random: RandomSource;
   readonly #optionsOf: (id: string) => Partial<RaftOptions>;
-  /** Called after every drain of a core, and with every message as it is sent. */
+  /**
+   * `onStep` is called after a core's effects have been drained, and `onSend` for every message that is sent.
+   */
   onStep: (replica: FakeReplica) => void = () => {};
   onSend: (replica: FakeReplica, envelope: Envelope) => void = () => {};
-  /** Called as a read is granted, before the drain that granted it has ended. */
+  /** Called as soon as a read is granted, while the core's effects are still being drained. */
   onGranted: (replica: FakeReplica, read: ReadGrantedEffect) => void = () => {};
-  /** To plant bugs: before every drain of a core, and in place of every message that arrives. */
+  /**
+   * Hooks for injecting bugs. `beforeDrain` runs before a core's effects are drained, and `interceptMessage`
+   * can replace any incoming message.
+   */
   beforeDrain: (replica: FakeReplica) => void = () => {};
   asHeard: (envelope: Envelope) => Envelope = (envelope) => envelope;
 
@@ -93,24 +110,31 @@ export class Cluster {
     settings: {
       readonly seed?: number;
       readonly options?: Partial<RaftOptions>;
-      /** Where one replica's differ. */
+      /** Returns the options that override the shared ones for one replica. */
       readonly optionsOf?: (id: string) => Partial<RaftOptions>;
-      /** The log and hard state a replica starts from; by default entry 1 in term 1 on all of them. */
+      /**
+       * Returns a replica's initial log and hard state. By default, each initial voter starts with entry 1 in
+       * term 1.
+       */
       readonly start?: (id: string) => { entries: Entry[]; hardState: HardState };
-      /** Who is in entry 1; the others are empty and wait to be invited. Default: all. */
-      readonly founders?: readonly string[];
+      /**
+       * The voters of the first configuration (entry 1). The other replicas start with an empty log and wait
+       * to be added. Default: all replicas.
+       */
+      readonly initialVoters?: readonly string[];
     } = {},
   ) {
-    // Stories move one replica's time at will, which is no clock anomaly unless a test says so.
+    // Tests advance one replica's time freely. The large `clockGapMs` keeps that from counting as a clock
+    // anomaly, unless a test overrides it.
     this.options = { ...defaultRaftOptions, clockGapMs: 1_000_000, ...settings.options };
     this.#random = seeded(settings.seed ?? 1);
     this.#optionsOf = settings.optionsOf ?? (() => ({}));
-    const founders = settings.founders ?? ids;
-    const first = [configurationEntry(votersOf(...founders))];
+    const initialVoters = settings.initialVoters ?? ids;
+    const first = [configurationEntry(votersOf(...initialVoters))];
     const start =
       settings.start ??
       ((id) =>
-        founders.includes(id)
+        initialVoters.includes(id)
           ? { entries: [...first], hardState: { term: 1, votedFor: null } }
           : { entries: [], hardState: { term: 0, votedFor: null } });
     this.replicas = ids.map((id) => ({
@@ -136,22 +160,23 @@ export class Cluster {
     return found;
   }
 
-  /** What the clock of this replica reads. */
+  /** Returns the current time on this replica's local clock. */
   timeOf({ clock: { at, reads, rate } }: FakeReplica): number {
     return reads + (this.now - at) * rate;
   }
 
-  /** From now on the clock of `id` runs at another rate, or reads something else. */
+  /** Changes the rate of the replica's local clock, or steps the clock by `byMs`. */
   setClock(id: string, change: { readonly rate?: number; readonly byMs?: number }): void {
     const target = this.replica(id);
     const reads = this.timeOf(target) + (change.byMs ?? 0);
     Object.assign(target.clock, { at: this.now, reads, rate: change.rate ?? target.clock.rate });
   }
 
-  /** When the clock of this replica reads that. */
+  /** Returns the cluster time at which this replica's local clock shows `time`. */
   #momentOf({ clock: { at, reads, rate } }: FakeReplica, time: number): number {
     const moment = rate === 1 ? at + (time - reads) : at + Math.ceil((time - reads) / rate + 1e-6);
-    // The sums round: a clock that never quite reaches a deadline would be waited for without end.
+    // Floating-point rounding can leave the clock just short of a deadline, and `run` would then loop
+    // forever.
     return reads + (moment - at) * rate < time ? moment + 1e-6 : moment;
   }
 
@@ -161,7 +186,10 @@ export class Cluster {
     return core;
   }
 
-  /** Opens what is on disk. `keepApplied`: as after a reopened storage, the state machine lives on. */
+  /**
+   * Starts a new core from the replica's disk. With `keepApplied` the state machine keeps its state, as it
+   * does when a running node reopens its storage.
+   */
   start(id: string, keepApplied = false): void {
     const target = this.replica(id);
     const { disk } = target;
@@ -173,7 +201,7 @@ export class Cluster {
       target.applied = restoredFrom(snapshot);
     target.core = new Raft(
       {
-        self: replica(id, disk.boot, disk.life),
+        self: replica(id, disk.boot, disk.generation),
         group,
         clusterId,
         options: { ...this.options, ...this.#optionsOf(id) },
@@ -187,7 +215,7 @@ export class Cluster {
     this.drain(target);
   }
 
-  /** The process dies; what was not durable is gone. */
+  /** Simulates a process crash: everything that is not durable is lost. */
   crash(id: string): void {
     const target = this.replica(id);
     target.core = null;
@@ -196,8 +224,8 @@ export class Cluster {
   }
 
   /**
-   * The disk of a replica that is down loses entries `from` .. `to`. `unknown`: also any trace of there having been
-   * more, `to` being the last.
+   * Removes the entries `from` to `to` (inclusive) from the disk of a crashed replica. With `unknown`, the
+   * whole tail from `from` on is lost, and the disk no longer shows where the log ended.
    */
   damage(id: string, from: Index, to: Index, unknown = false): void {
     const { disk, core } = this.replica(id);
@@ -211,7 +239,11 @@ export class Cluster {
       : { missing, beyond, tailIsLost: false };
   }
 
-  /** Asks `peer` for what is missing. @returns whether it has it; then it is durable, and the log whole. */
+  /**
+   * Repairs the hole in the replica's log with entries from the disk of `peer`.
+   *
+   * @returns Whether the peer had the missing entries. If so, they are now durable and the log is complete.
+   */
   repair(id: string, peer: string): boolean {
     const target = this.replica(id);
     const { disk, core } = target;
@@ -237,11 +269,14 @@ export class Cluster {
     this.drain(target);
   }
 
-  /** The process dies, its disk is emptied, and it starts again as another incarnation. */
+  /** Crashes the replica, erases its disk, and restarts it as a new incarnation. */
   wipe(id: string): void {
     const target = this.replica(id);
     this.crash(id);
-    target.disk = fakeDisk({ entries: [], hardState: { term: 0, votedFor: null } }, target.disk.life + 1);
+    target.disk = fakeDisk(
+      { entries: [], hardState: { term: 0, votedFor: null } },
+      target.disk.generation + 1,
+    );
     this.start(id);
   }
 
@@ -255,7 +290,7 @@ export class Cluster {
     target.snapshotLoads = [];
   }
 
-  /** Takes the effects of one core and does what they say. */
+  /** Takes all pending effects from one core and executes them. */
   drain(target: FakeReplica): void {
     const { core, disk } = target;
     if (core === null) return;
@@ -305,7 +340,8 @@ export class Cluster {
         if (disk.receiving?.transferId.sequence === effect.transferId.sequence) disk.receiving = null;
         break;
       case 'restore':
-        if (target.applying !== null) throw new Error(`${target.id} restores while it applies`);
+        if (target.applying !== null)
+          throw new Error(`${target.id} started to restore a snapshot while it was applying entries`);
         target.restoring = effect;
         break;
       case 'event':
@@ -322,7 +358,10 @@ export class Cluster {
     }
   }
 
-  /** The oldest write of a replica becomes durable and is reported. */
+  /**
+   * Makes the replica's oldest `count` pending writes durable (all of them by default) and reports them to
+   * the core.
+   */
   persist(id: string, count = Number.POSITIVE_INFINITY): void {
     const target = this.replica(id);
     for (let done = 0; done < count && target.disk.pending.length > 0; done += 1) this.persistOne(target);
@@ -365,7 +404,7 @@ export class Cluster {
     target.core?.snapshotLoaded(this.timeOf(target), load.loadId, data);
   }
 
-  /** The oldest chunk of a snapshot is written and reported. */
+  /** Writes the oldest pending snapshot chunk and reports it to the core. */
   finishChunk(target: FakeReplica): void {
     const written = writeChunk(target.disk);
     if (written === null) return;
@@ -380,13 +419,18 @@ export class Cluster {
     if (core === null || restoring === null) return;
     target.restoring = null;
     const stored = snapshotOn(disk, restoring.snapshot);
-    if (stored === undefined) throw new Error(`${target.id} restores what it does not hold`);
-    if (stored.meta.index <= target.applied.length) throw new Error(`${target.id} goes back by restoring`);
+    if (stored === undefined)
+      throw new Error(`${target.id} tried to restore a snapshot that is not on its disk`);
+    if (stored.meta.index <= target.applied.length)
+      throw new Error(`${target.id} tried to restore a snapshot that is not ahead of its state machine`);
     target.applied = restoredFrom(stored);
     core.restored(this.timeOf(target), stored.meta.index);
   }
 
-  /** Stores a snapshot of the state machine as of `index`, and lets the log begin after it but for `keep` entries. */
+  /**
+   * Stores a snapshot of the state machine at `index`, and compacts the log up to there except for the last
+   * `keep` entries.
+   */
   compact(id: string, index = this.replica(id).applied.length, keep = 0): SnapshotMeta {
     const target = this.replica(id);
     const stored = this.snapshotOf(id, index);
@@ -396,14 +440,14 @@ export class Cluster {
     return stored.meta;
   }
 
-  /** Of its state machine as of `index`; it is stored nowhere. */
+  /** Builds a snapshot of the replica's state machine at `index`, without storing it. */
   snapshotOf(id: string, index: Index): StoredSnapshot {
     const { applied } = this.replica(id);
     const { term } = applied[index - 1] ?? { term: 0 };
     return snapshotOf(applied, { index, term, configuration: this.core(id).configurationAt(index) });
   }
 
-  /** Delivers one message, wherever it is in the network. */
+  /** Delivers one message, regardless of its position in the network queue. */
   deliver(envelope: Envelope): void {
     const at = this.network.indexOf(envelope);
     if (at >= 0) this.network.splice(at, 1);
@@ -415,10 +459,13 @@ export class Cluster {
     this.drain(target);
   }
 
-  /** Delivers what is under way, and what is sent in answer, until nothing is left that may pass. */
+  /**
+   * Delivers the messages in flight, and the responses to them, until the network is empty. Messages for
+   * which `passes` returns false are dropped.
+   */
   settle(passes: (envelope: Envelope) => boolean = () => true): void {
     for (let turn = 0; this.network.length > 0; turn += 1) {
-      if (turn > 100_000) throw new Error('the cluster does not come to rest');
+      if (turn > 100_000) throw new Error('the replicas never stop sending messages');
       const envelope = this.network[0];
       if (envelope === undefined) break;
       if (passes(envelope)) this.deliver(envelope);
@@ -426,7 +473,9 @@ export class Cluster {
     }
   }
 
-  /** Ticks whoever is due, from deadline to deadline, for `ms`; messages pass at once. */
+  /**
+   * Advances time by `ms`, ticking each core at each of its deadlines. Messages are delivered without delay.
+   */
   run(ms: number, passes: (envelope: Envelope) => boolean = () => true): void {
     const end = this.now + ms;
     this.settle(passes);
@@ -452,24 +501,27 @@ export class Cluster {
     }
   }
 
-  /** Time passes for one replica alone, up to its deadline. */
+  /** Advances time to the replica's next deadline and ticks only that replica. */
   fire(id: string): void {
     const target = this.replica(id);
     const due = this.core(id).deadline;
-    if (due === null) throw new Error(`${id} waits for nothing`);
+    if (due === null) throw new Error(`${id} has no deadline`);
     this.now = Math.max(this.now, this.#momentOf(target, due));
     this.core(id).tick(this.timeOf(target));
     this.drain(target);
   }
 
-  /** Lets time pass for `id` alone until it has won an election; every message that `passes` arrives. */
+  /**
+   * Ticks only the replica `id` until it wins an election. Delivers every message for which `passes` returns
+   * true.
+   */
   elect(id: string, passes: (envelope: Envelope) => boolean = () => true): void {
     for (let attempt = 0; attempt < 20; attempt += 1) {
       if (this.core(id).state.role === 'leader') return;
       this.fire(id);
       this.settle(passes);
     }
-    throw new Error(`${id} does not become leader`);
+    throw new Error(`${id} did not become leader`);
   }
 
   propose(id: string, ...texts: string[]): ReturnType<Raft['propose']> {
@@ -481,7 +533,7 @@ export class Cluster {
     return result;
   }
 
-  /** Asks for `count` reads at once. @returns the last one's id. */
+  /** Requests `count` reads at once, and returns the id of the last one. */
   read(id: string, how: { readonly lease?: boolean; readonly count?: number } = {}): RequestId {
     const target = this.replica(id);
     let readId: RequestId | null = null;
@@ -489,11 +541,11 @@ export class Cluster {
       readId = this.core(id).requestRead(this.timeOf(target), how.lease ?? false);
     }
     this.drain(target);
-    if (readId === null) throw new Error(`${id} takes no reads`);
+    if (readId === null) throw new Error(`${id} did not accept the read`);
     return readId;
   }
 
-  /** At which index that read was granted; null when it was not. */
+  /** Returns the index at which the read was granted, or null if it has not been granted. */
   grantedAt(id: string, { boot, sequence }: RequestId): Index | null {
     const { reads } = this.replica(id);
     const found = reads.find(({ readId }) => readId.boot === boot && readId.sequence === sequence);
@@ -526,7 +578,10 @@ export class Cluster {
     this.drain(this.replica(id));
   }
 
-  /** `spareBytes`: its disk is nearly full; null: it has space again. */
+  /**
+   * Reports the replica's disk as nearly full with `spareBytes` left, or as having space again if
+   * `spareBytes` is null.
+   */
   diskSpace(id: string, spareBytes: number | null): void {
     const now = this.timeOf(this.replica(id));
     if (spareBytes === null) this.core(id).diskHasSpace(now);
@@ -539,7 +594,10 @@ export class Cluster {
     this.paused.set(id, []);
   }
 
-  /** It runs again; what came meanwhile is under way to it, before all else. */
+  /**
+   * Resumes a paused replica. The messages that arrived during the pause go to the front of the network
+   * queue.
+   */
   resume(id: string): void {
     this.network.unshift(...(this.paused.get(id) ?? []));
     this.paused.delete(id);
@@ -549,7 +607,7 @@ export class Cluster {
     return this.replicas.filter(({ core }) => core?.state.role === 'leader');
   }
 
-  /** The messages of one kind under way, oldest first. */
+  /** Returns the in-flight messages of one kind, oldest first. */
   underWay<Kind extends Message['kind']>(kind: Kind, to?: string): Extract<Message, { kind: Kind }>[] {
     return this.network
       .filter(

@@ -6,7 +6,7 @@ import type { Message } from '../../src/raft/message.ts';
 import { clusterId, command, logOf, replica, votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
-describe('one line for', () => {
+describe('one-line descriptions', () => {
   test.each<[Message, string]>([
     [{ kind: 'RequestPreVote', term: 2, lastLogIndex: 1, lastLogTerm: 1 }, 'RequestPreVote term=2 last=1/1'],
     [{ kind: 'PreVoteResponse', term: 2, granted: true }, 'PreVoteResponse term=2 granted'],
@@ -108,7 +108,7 @@ describe('one line for', () => {
       { kind: 'ProposeAnswer', requestId: { boot: 3, sequence: 7 }, accepted: false, reason: 'not-leader' },
       'ProposeAnswer id=3.7 not-leader',
     ],
-  ])('a message: %j', (message, line) => {
+  ])('describes the message %j', (message, line) => {
     expect(describeMessage(message)).toBe(line);
   });
 
@@ -179,11 +179,11 @@ describe('one line for', () => {
       { kind: 'event', event: { kind: 'message-dropped', from: 'n2', reason: 'stale-term' } },
       'message from n2 dropped: stale-term',
     ],
-  ])('an effect: %j', (effect, line) => {
+  ])('describes the effect %j', (effect, line) => {
     expect(describeEffect(effect)).toBe(line);
   });
 
-  test('a state', () => {
+  test('describes the state of a follower and of a leader', () => {
     const follower = new Single({ entries: logOf(votersOf('n1', 'n2', 'n3'), [1, 1, 4]) });
     expect(describeState(follower.state)).toBe(
       'n1 follower term=4 votedFor=none leader=none log=3(1x2 4x1) durable=3@4 verified=0 commit=0 applied=0' +
@@ -196,10 +196,10 @@ describe('one line for', () => {
   });
 });
 
-describe('snapshots on their way', () => {
+describe('describeState during a snapshot transfer', () => {
   const snapshot = { index: 8, term: 1, configuration: votersOf('n1', 'n2', 'n3'), size: 30, digest: 'f00d' };
 
-  test('to a peer stand in its line', () => {
+  test('shows an outgoing snapshot in the progress of the peer', () => {
     const { configuration } = snapshot;
     const hardState = { term: 1, votedFor: null };
     const n1 = new Single({
@@ -218,7 +218,7 @@ describe('snapshots on their way', () => {
     expect(describeState(n1.state)).toContain('snapshot=8/1 offset=20 of 30]');
   });
 
-  test('to this replica stand in its own', () => {
+  test('shows the progress of an incoming snapshot', () => {
     const n1 = new Single();
     n1.hear('n2', { kind: 'InstallSnapshot', term: 1, snapshot, offset: 0, data: new Uint8Array(30) });
     expect(describeState(n1.state)).toContain('receiving 8/1 offset=0 of 30');
@@ -229,7 +229,7 @@ describe('snapshots on their way', () => {
   });
 });
 
-describe('the canonical state', () => {
+describe("the canonical form of a core's state", () => {
   const living = (now: number, writes: number) => {
     const n1 = new Single();
     n1.now = now;
@@ -246,14 +246,16 @@ describe('the canonical state', () => {
     }
     return n1;
   };
-  /** Waits are drawn, so two states are given the same one. */
+  /**
+   * Election timeouts are random, so this returns a copy of the state with a fixed one, for comparing states.
+   */
   const withWait = (n1: Single) => {
     const copy = structuredClone(n1.state);
     copy.timers.election = copy.now + 600;
     return copy;
   };
 
-  test('is the same at another time of day, and with other request ids', () => {
+  test('does not depend on the absolute time or on request ids', () => {
     const early = withWait(living(700, 1));
     const late = withWait(living(90_000, 1));
     late.clockAnomalies = 0;
@@ -266,21 +268,21 @@ describe('the canonical state', () => {
     expect(canonical(late)).toBe(canonical(early));
   });
 
-  test('tells a snapshot on its way apart, and not its number', () => {
+  test('shows that a snapshot is being received, but ignores the transfer id', () => {
     const configuration = votersOf('n1', 'n2', 'n3');
     const snapshot = { index: 8, term: 1, configuration, size: 30, digest: 'f00d' };
     const n1 = living(700, 0);
     n1.hear('n2', { kind: 'InstallSnapshot', term: 1, snapshot, offset: 30, data: new Uint8Array(0) });
     const early = withWait(n1);
     const late = structuredClone(early);
-    if (late.receiving === null) throw new Error('nothing is received');
+    if (late.receiving === null) throw new Error('no snapshot is being received');
     (late.receiving.transferId as { sequence: number }).sequence += 40;
     late.lastSequence += 40;
     expect(canonical(late)).toBe(canonical(early));
     expect(canonical({ ...early, receiving: null })).not.toBe(canonical(early));
   });
 
-  test('of a leader that hands over and is asked to read is the same at another time and with other ids', () => {
+  test('ignores absolute time and request ids for a leader with a pending leadership transfer and read', () => {
     const at = (now: number, unused: number): string => {
       const n1 = new Single({ options: { clockGapMs: 1_000_000, clockDriftMaxRatio: 0.1 } }).lead();
       n1.state.boots = [];
@@ -299,7 +301,7 @@ describe('the canonical state', () => {
     expect(at(5000, 3)).toBe(at(2000, 0));
   });
 
-  test('differs where behaviour may differ', () => {
+  test('differs between states that may behave differently', () => {
     const base = withWait(living(700, 1));
     const unlike = [
       { ...base, commitIndex: 1 },

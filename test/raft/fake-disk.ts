@@ -5,23 +5,28 @@ import type { SnapshotMeta } from '../../src/raft/log/snapshot.ts';
 import { sameSnapshot } from '../../src/raft/log/snapshot.ts';
 import type { LogDamage } from '../../src/storage/contract.ts';
 
-/** What a replica's storage holds: all of it survives a crash, except what is pending or being received. */
+/**
+ * The contents of a replica's storage. Everything survives a crash except pending writes and a partly
+ * received snapshot.
+ */
 export interface FakeDisk {
   boot: number;
-  /** 1 for the first disk of a replica; an emptied one is the next. */
-  life: number;
+  /** The number of this disk: 1 for a replica's first disk, and one more after each wipe. */
+  generation: number;
   hardState: HardState;
   floor: LogFloor;
-  /** Those after the floor; of a damaged disk those before what is missing. */
+  /** The entries after the floor (compaction point). On a damaged disk, only those before the hole. */
   entries: Entry[];
-  /** What it lost since the log was last written to, and what it still holds behind that. */
+  /**
+   * The entries lost since the last write to the log, and those that remain after the hole. Null if intact.
+   */
   damage: DiskDamage | null;
   pending: WriteEffect[];
-  /** While false, writes, loads and chunks wait to be finished one by one. */
+  /** While this is false, writes, loads and snapshot chunks stay pending until the test completes them. */
   persistsAtOnce: boolean;
-  /** Oldest first. */
+  /** The stored snapshots, oldest first. */
   snapshots: StoredSnapshot[];
-  /** Chunks handed over and not written, oldest first. */
+  /** The snapshot chunks that have been received but not written, oldest first. */
   chunks: ReceiveSnapshotEffect[];
   receiving: {
     readonly transferId: ReceiveSnapshotEffect['transferId'];
@@ -31,7 +36,7 @@ export interface FakeDisk {
 }
 
 export interface DiskDamage {
-  /** In order; the first follows the entries. Of a lost tail there is nothing that anyone could name. */
+  /** The lost entries in order, starting right after `FakeDisk.entries`. Empty if the tail is lost. */
   readonly missing: readonly Entry[];
   readonly beyond: readonly Entry[];
   readonly tailIsLost: boolean;
@@ -46,11 +51,11 @@ export const noFloor: LogFloor = { index: 0, term: 0, configuration: null };
 
 export function fakeDisk(
   held: { readonly entries: Entry[]; readonly hardState: HardState },
-  life = 1,
+  generation = 1,
 ): FakeDisk {
   return {
     boot: 0,
-    life,
+    generation,
     ...held,
     floor: noFloor,
     damage: null,
@@ -66,7 +71,10 @@ export function entryOn({ floor, entries }: FakeDisk, index: Index): Entry | und
   return entries[index - floor.index - 1];
 }
 
-/** As a storage says it: the last of the missing entries, or the one after them, is the anchor. */
+/**
+ * Returns the damage report that a real storage would give. The anchor of the hole is the first entry after
+ * it, or the last missing entry if none follows.
+ */
 export function foundDamage({ damage }: FakeDisk): LogDamage | null {
   if (damage === null) return null;
   const { missing, beyond, tailIsLost } = damage;
@@ -74,35 +82,39 @@ export function foundDamage({ damage }: FakeDisk): LogDamage | null {
   const last = missing.at(-1);
   const end = beyond.at(-1) ?? last;
   if (tailIsLost || first === undefined || last === undefined || end === undefined)
-    return { holes: [], end: null, report: 'the end is missing' };
+    return { holes: [], end: null, report: 'the end of the log is missing' };
   const { index, term } = beyond[0] ?? last;
   return {
     holes: [{ from: first.index, to: last.index, anchor: { index, term } }],
     end: { index: end.index, term: end.term },
-    report: `${first.index} to ${last.index} are missing`,
+    report: `entries ${first.index} to ${last.index} are missing`,
   };
 }
 
-/** Does one pending write on the disk; it is not reported yet. */
+/** Applies the oldest pending write to the disk, without reporting it to the core. */
 export function writeOldest(disk: FakeDisk): WriteEffect | undefined {
   const write = disk.pending.shift();
   if (write === undefined) return undefined;
   if (write.hardState !== undefined) disk.hardState = write.hardState;
-  // Whatever is written begins before what is missing, and takes the place of all that follows.
+  // Any write to the log starts at or before the hole and replaces everything after it, which clears the
+  // damage.
   const replaces = write.cutFrom !== undefined || write.entries.length > 0 || write.floor !== undefined;
   if (replaces || (disk.damage?.tailIsLost && write.hardState !== undefined)) disk.damage = null;
   if (write.cutFrom !== undefined) disk.entries.splice(write.cutFrom - disk.floor.index - 1);
   for (const entry of write.entries) {
     const next = disk.floor.index + disk.entries.length + 1;
     if (entry.index !== next)
-      throw new Error(`a write appends entry ${entry.index} where ${next} comes next`);
+      throw new Error(`a write appends entry ${entry.index}, but the next index is ${next}`);
     disk.entries.push(entry);
   }
   if (write.floor !== undefined) moveFloor(disk, write.floor);
   return write;
 }
 
-/** Writes one chunk; of the last one it tells whether the whole is stored. Nothing is reported yet. */
+/**
+ * Writes the oldest pending snapshot chunk, without reporting it to the core. For the last chunk, `end` says
+ * whether the snapshot passed its digest check and was stored.
+ */
 export function writeChunk(
   disk: FakeDisk,
 ): { readonly chunk: ReceiveSnapshotEffect; readonly end: 'more' | 'stored' | 'failed' } | null {
@@ -111,7 +123,9 @@ export function writeChunk(
   const { transferId, snapshot, offset, data } = chunk;
   if (offset === 0) disk.receiving = { transferId, parts: [], size: 0 };
   if (disk.receiving === null || disk.receiving.size !== offset) {
-    throw new Error(`a chunk at ${offset} of ${snapshot.index} follows no other`);
+    throw new Error(
+      `the chunk at offset ${offset} of snapshot ${snapshot.index} does not follow the previous chunk`,
+    );
   }
   disk.receiving.parts.push(data);
   disk.receiving.size += data.length;
@@ -123,7 +137,10 @@ export function writeChunk(
   return { chunk, end: 'stored' };
 }
 
-/** One snapshot at a time is shown: the latest. Older ones go with the next floor. */
+/**
+ * Adds a snapshot to the disk. Only the latest is used at startup, and older ones are deleted when the floor
+ * (compaction point) passes them.
+ */
 export function storeSnapshot(disk: FakeDisk, snapshot: StoredSnapshot): void {
   disk.snapshots.push(snapshot);
   disk.snapshots.sort((a, b) => a.meta.index - b.meta.index);
@@ -137,7 +154,7 @@ export function snapshotOn({ snapshots }: FakeDisk, meta: SnapshotMeta): StoredS
   return snapshots.find((one) => sameSnapshot(one.meta, meta));
 }
 
-/** The fake state machine is the list of what it applied, so its snapshot is that list. */
+/** Builds a snapshot of the fake state machine, whose state is the list of entries that it has applied. */
 export function snapshotOf(
   applied: readonly Entry[],
   at: Pick<SnapshotMeta, 'index' | 'term' | 'configuration'>,
@@ -154,7 +171,7 @@ export function restoredFrom({ data }: StoredSnapshot): Entry[] {
   );
 }
 
-/** Every snapshot holds all the entries of the one before it. */
+/** Caches the JSON of each entry, because every snapshot repeats all entries of the previous one. */
 const known = new WeakMap<Entry, string>();
 
 function encoded(entry: Entry): string {
@@ -172,9 +189,10 @@ function digestOf(data: Uint8Array): string {
 
 function moveFloor(disk: FakeDisk, floor: LogFloor): void {
   const latest = latestSnapshot(disk)?.meta.index ?? 0;
-  if (floor.index > latest) throw new Error(`a floor at ${floor.index} above the snapshot at ${latest}`);
+  if (floor.index > latest)
+    throw new Error(`the floor ${floor.index} is above the latest snapshot at ${latest}`);
   if (floor.index <= disk.floor.index)
-    throw new Error(`a floor goes from ${disk.floor.index} to ${floor.index}`);
+    throw new Error(`the floor must advance, but moved from ${disk.floor.index} to ${floor.index}`);
   const holds = entryOn(disk, floor.index)?.term === floor.term;
   disk.entries = holds ? disk.entries.slice(floor.index - disk.floor.index) : [];
   disk.floor = floor;

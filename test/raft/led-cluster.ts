@@ -4,7 +4,7 @@ import { Cluster } from './cluster.ts';
 
 const THREE = ['n1', 'n2', 'n3'];
 
-/** A cluster whose first replica leads, everything committed everywhere. */
+/** Returns a cluster whose first replica is the leader, with every entry committed on every replica. */
 export function led(options: Partial<RaftOptions> = {}, ids: readonly string[] = THREE): Cluster {
   const cluster = new Cluster([...ids], { options });
   cluster.elect(ids[0] ?? '');
@@ -12,7 +12,7 @@ export function led(options: Partial<RaftOptions> = {}, ids: readonly string[] =
   return cluster;
 }
 
-/** Nothing passes from or to these. */
+/** Returns a message filter that drops all messages from or to these replicas. */
 export const without =
   (...ids: string[]) =>
   ({ from, to }: Envelope): boolean =>

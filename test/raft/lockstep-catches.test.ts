@@ -14,20 +14,23 @@ import { Divergence, type Rule, rules } from './models/rules.ts';
 import type { Observed } from './models/server.ts';
 import { clusterId, command, group, memberOf, replica } from './sample-log.ts';
 
-/** Three servers and two that may join, with a leader a that committed `x` and `y`; and ways to do wrong. */
+/**
+ * A lockstep cluster with helpers for injecting bugs. It has three voters and two servers that may join, and
+ * its leader a has committed `x` and `y`.
+ */
 class Sabotage {
   readonly lockstep: Lockstep;
   readonly cluster: Cluster;
 
   constructor(options: Partial<RaftOptions> = {}) {
-    this.cluster = new Cluster([...'abcde'], { founders: [...'abc'], options });
+    this.cluster = new Cluster([...'abcde'], { initialVoters: [...'abc'], options });
     this.lockstep = new Lockstep(this.cluster);
     this.lockstep.elect('a');
     this.cluster.propose('a', 'x', 'y');
     this.lockstep.settle();
   }
 
-  /** What no input does: the live state of a core, changed from outside. */
+  /** Returns the live state of a core, so that a test can corrupt it in ways that no input could. */
   state(id: string): RaftState {
     return this.cluster.core(id).state;
   }
@@ -47,7 +50,10 @@ class Sabotage {
     });
   }
 
-  /** `of` is the end of the log that the candidate shows. */
+  /**
+   * Delivers a RequestVote from `from` to `id`. By default the candidate claims a log as long as the
+   * receiver's.
+   */
   askForVote(id: string, from: string, term: number, of = this.state(id).log.lastIndex): void {
     const lastLogTerm = of === 0 ? 0 : this.state(id).hardState.term;
     this.hear(id, from, {
@@ -66,7 +72,7 @@ class Sabotage {
     };
   }
 
-  /** Another message than the core's leaves. */
+  /** Makes the model see `change(message)` in place of each message of this kind that the core sends. */
   lieIn<Kind extends Message['kind']>(
     id: string,
     kind: Kind,
@@ -83,7 +89,7 @@ class Sabotage {
     }));
   }
 
-  /** What is under way of one kind from one to another arrives, and nothing else. */
+  /** Delivers only the in-flight messages of one kind from `from` to `to`. */
   settleOnly(from: string, to: string, kind: Message['kind']): void {
     for (const envelope of [...this.cluster.network]) {
       const { from: sender, to: receiver, message } = envelope;
@@ -91,7 +97,10 @@ class Sabotage {
     }
   }
 
-  /** a appends what nobody else gets, and b is elected without it. */
+  /**
+   * Makes the logs diverge: a appends an entry that no other server receives, and then b is elected without
+   * a.
+   */
   forkLogs(): void {
     const others = ({ from, to }: Envelope): boolean => from.id !== 'a' && to.id !== 'a';
     this.cluster.propose('a', 'only here');
@@ -116,7 +125,7 @@ class Sabotage {
     return currentConfiguration(this.state(id));
   }
 
-  /** The core takes its latest configuration for another. */
+  /** Overwrites fields of the core's latest configuration, so that it no longer matches the log. */
   miscount(id: string, change: Partial<Configuration>): void {
     const { configurations } = this.state(id);
     const latest = configurations.at(-1);
@@ -135,7 +144,7 @@ const bugs: readonly {
 }[] = [
   {
     rule: 'currentTerm',
-    name: 'a term that nobody told and no campaign began',
+    name: 'a term increase without a message or a campaign',
     plant: (s) => {
       s.state('b').hardState = { term: 9, votedFor: null };
       s.drain('b');
@@ -143,7 +152,7 @@ const bugs: readonly {
   },
   {
     rule: 'currentTerm',
-    name: 'a term that falls',
+    name: 'a term that decreases',
     plant: (s) => {
       s.lie('b', ({ currentTerm }) => ({ currentTerm: currentTerm - 1 }));
       s.run(200);
@@ -151,7 +160,7 @@ const bugs: readonly {
   },
   {
     rule: 'carryTerm',
-    name: 'a heartbeat of the term before',
+    name: 'a heartbeat that carries the previous term',
     plant: (s) => {
       s.lieIn('a', 'Heartbeat', (message) => ({ ...message, term: message.term - 1 }));
       s.run(200);
@@ -159,7 +168,7 @@ const bugs: readonly {
   },
   {
     rule: 'campaign',
-    name: 'a server that campaigns as the voter it is not',
+    name: 'a non-voter that campaigns',
     plant: (s) => {
       const { configurations, timers } = s.state('d');
       configurations.push({
@@ -173,7 +182,7 @@ const bugs: readonly {
   },
   {
     rule: 'preVote',
-    name: 'a campaign before anybody was asked whether it could succeed',
+    name: 'a campaign without pre-votes',
     plant: (s) => {
       s.lie('b', ({ role, currentTerm }) =>
         role === 'pre-candidate'
@@ -185,7 +194,7 @@ const bugs: readonly {
   },
   {
     rule: 'grantPreVote',
-    name: 'a pre-vote in spite of a leader',
+    name: 'a pre-vote granted while in contact with a leader',
     plant: (s) => {
       const { hardState, log } = s.state('b');
       s.run(200);
@@ -207,7 +216,7 @@ const bugs: readonly {
   },
   {
     rule: 'upToDate',
-    name: 'a vote for a log that is behind',
+    name: 'a vote for a candidate whose log is behind',
     options: withoutPromises,
     plant: (s) => {
       const { term } = s.state('b').hardState;
@@ -217,7 +226,7 @@ const bugs: readonly {
   },
   {
     rule: 'promise',
-    name: 'a vote within the time that was promised to the leader',
+    name: 'a vote during the hold-off after a heartbeat',
     plant: (s) => {
       s.run(200);
       s.state('b').leaderHeardAt = null;
@@ -226,7 +235,7 @@ const bugs: readonly {
   },
   {
     rule: 'votePersisted',
-    name: 'a vote told before it is durable',
+    name: 'a vote sent before it is durable',
     options: withoutPromises,
     plant: (s) => {
       s.askForVote('b', 'c', s.state('b').hardState.term + 1);
@@ -236,7 +245,7 @@ const bugs: readonly {
   },
   {
     rule: 'win',
-    name: 'a vote counted that never came',
+    name: 'a vote that is counted but was never received',
     options: withoutPromises,
     plant: (s) => {
       s.cluster.fire('b');
@@ -246,7 +255,7 @@ const bugs: readonly {
   },
   {
     rule: 'win',
-    name: 'the vote of a server that is no voter',
+    name: 'a vote from a non-voter that is counted',
     options: withoutPromises,
     plant: (s) => {
       s.cluster.fire('b');
@@ -258,7 +267,7 @@ const bugs: readonly {
   },
   {
     rule: 'noop',
-    name: 'a term that begins with a command',
+    name: 'a leader whose first entry is a command',
     options: withoutPromises,
     plant: (s) => {
       s.lie('b', ({ role, log, currentTerm }) =>
@@ -269,7 +278,7 @@ const bugs: readonly {
   },
   {
     rule: 'appendOnly',
-    name: 'a leader that deletes an entry of its own',
+    name: 'a leader that deletes an entry from its log',
     plant: (s) => {
       s.lie('a', ({ log }) => ({ log: { ...log, entries: log.entries.slice(0, -1) } }));
       s.run(200);
@@ -277,14 +286,14 @@ const bugs: readonly {
   },
   {
     rule: 'consistency',
-    name: 'entries taken after one that the log does not hold',
+    name: 'entries accepted although the previous entry does not match',
     options: withoutPromises,
     plant: (s) => {
       s.forkLogs();
       const { term } = s.state('b').hardState;
       const { lastIndex } = s.state('a').log;
       const [run] = s.state('a').log.runs.slice(-1);
-      if (run === undefined) throw new Error('an empty log');
+      if (run === undefined) throw new Error('the log is empty');
       s.state('a').log.runs.push({ term, firstIndex: lastIndex });
       s.hear('a', 'b', {
         kind: 'AppendEntries',
@@ -298,7 +307,7 @@ const bugs: readonly {
   },
   {
     rule: 'conflict',
-    name: 'a conflicting entry replaced, and the one after it left',
+    name: 'a conflicting entry that is replaced while the entry after it is kept',
     options: withoutPromises,
     plant: (s) => {
       s.cluster.propose('a', 'only here');
@@ -315,7 +324,7 @@ const bugs: readonly {
   },
   {
     rule: 'otherwise',
-    name: 'a log that changes by itself',
+    name: "a follower's log that changes without a message",
     plant: (s) => {
       s.lie('b', ({ log }) => ({ log: { ...log, entries: log.entries.slice(0, -1) } }));
       s.cluster.fire('b');
@@ -323,7 +332,7 @@ const bugs: readonly {
   },
   {
     rule: 'commitForward',
-    name: 'a commit index that falls',
+    name: 'a commit index that decreases',
     plant: (s) => {
       s.run(200);
       s.lie('b', ({ commitIndex }) => ({ commitIndex: commitIndex - 1, applyingIndex: 0 }));
@@ -332,7 +341,7 @@ const bugs: readonly {
   },
   {
     rule: 'commitQuorum',
-    name: 'an entry committed that is on one disk of three',
+    name: 'an entry committed while it is on only one of three disks',
     plant: (s) => {
       s.cluster.propose('a', 'z');
       const { progress, log } = s.state('a');
@@ -342,7 +351,7 @@ const bugs: readonly {
   },
   {
     rule: 'commitQuorum',
-    name: 'a joint configuration counted by the new voters alone',
+    name: 'a joint configuration that commits with only the new voters',
     plant: (s) => {
       const isNews = ({ to, message }: Envelope): boolean =>
         'bc'.includes(to.id) && message.kind === 'AppendEntries' && message.entries.some(isJointEntry);
@@ -357,7 +366,7 @@ const bugs: readonly {
   },
   {
     rule: 'commitOwnTerm',
-    name: 'an entry of an older term committed by counting (figure 8)',
+    name: 'an entry from an older term committed by counting replicas (figure 8)',
     options: withoutPromises,
     plant: (s) => {
       s.cluster.propose('a', 'on all disks, and not committed');
@@ -373,7 +382,7 @@ const bugs: readonly {
   },
   {
     rule: 'commitFollow',
-    name: "a follower that takes the leader's commit index for its own old entries",
+    name: "a follower that applies the leader's commit index to its own stale entries",
     options: withoutPromises,
     plant: (s) => {
       s.forkLogs();
@@ -394,7 +403,7 @@ const bugs: readonly {
   },
   {
     rule: 'sendOwnLog',
-    name: 'an append that names another entry before its own',
+    name: 'an AppendEntries with the wrong prevLogTerm',
     plant: (s) => {
       s.lieIn('a', 'AppendEntries', (message) => ({ ...message, prevLogTerm: message.prevLogTerm - 1 }));
       s.cluster.propose('a', 'z');
@@ -402,7 +411,7 @@ const bugs: readonly {
   },
   {
     rule: 'sendCommit',
-    name: 'an append with a commit index that the leader has not reached',
+    name: 'an AppendEntries with a commit index that the leader has not reached',
     plant: (s) => {
       s.lieIn('a', 'AppendEntries', (message) => ({ ...message, leaderCommit: message.leaderCommit + 1 }));
       s.cluster.propose('a', 'z');
@@ -410,7 +419,7 @@ const bugs: readonly {
   },
   {
     rule: 'heartbeatCommit',
-    name: 'a heartbeat that commits what its receiver may not hold',
+    name: "a heartbeat whose commit index is beyond the receiver's matchIndex",
     plant: (s) => {
       const { progress, commitIndex } = s.state('a');
       const { lastIndex } = s.state('a').log;
@@ -425,7 +434,7 @@ const bugs: readonly {
   },
   {
     rule: 'askForVotes',
-    name: 'a candidate that shows a longer log than it has',
+    name: 'a candidate that claims a longer log than it has',
     options: withoutPromises,
     plant: (s) => {
       s.lieIn('b', 'RequestVote', (message) => ({ ...message, lastLogIndex: message.lastLogIndex + 1 }));
@@ -444,7 +453,7 @@ const bugs: readonly {
   },
   {
     rule: 'inForce',
-    name: 'a configuration that comes into force only once it is committed',
+    name: 'a follower that does not use a configuration as soon as it is appended',
     plant: (s) => {
       s.change('a', { update: [{ id: 'c', address: 'elsewhere:1' }] });
       s.cluster.onStep = ((onStep) => (target) => {
@@ -456,7 +465,7 @@ const bugs: readonly {
   },
   {
     rule: 'ownTermFirst',
-    name: 'a change before an entry of the own term is committed (Ongaro 2015)',
+    name: "a membership change before an entry of the leader's term is committed (Ongaro 2015)",
     options: withoutPromises,
     plant: (s) => {
       s.lockstep.elect(
@@ -469,7 +478,7 @@ const bugs: readonly {
   },
   {
     rule: 'oneChange',
-    name: 'a change after one that is not committed',
+    name: 'a membership change while the previous one is uncommitted',
     plant: (s) => {
       s.change('a', { update: [{ id: 'c', address: 'elsewhere:1' }] });
       const { configurations } = s.state('a');
@@ -482,18 +491,18 @@ const bugs: readonly {
   },
   {
     rule: 'jointPath',
-    name: 'other voters without a joint configuration',
+    name: 'a change of voters that skips the joint configuration',
     plant: (s) => {
       s.change('a', { add: [memberOf('d')] });
       const { change } = s.state('a');
-      if (change === null) throw new Error('no change');
+      if (change === null) throw new Error('no membership change is in progress');
       Object.assign(change.plan, { needsJoint: false });
       s.run(1000);
     },
   },
   {
     rule: 'retired',
-    name: 'a replaced incarnation that is let in again',
+    name: 'a replaced incarnation that is added again',
     plant: (s) => {
       const again = { ...memberOf('d'), incarnation: 'd-incarnation-2' };
       s.change('a', { add: [{ ...again, role: 'learner' }] });
@@ -507,7 +516,7 @@ const bugs: readonly {
   },
   {
     rule: 'leave',
-    name: 'a leader that stays though it removed itself',
+    name: 'a leader that keeps leading after its removal is committed',
     plant: (s) => {
       s.lie('a', ({ role }) => (role === 'follower' ? { role: 'leader' } : null));
       s.change('a', { remove: ['a'] });
@@ -516,7 +525,7 @@ const bugs: readonly {
   },
   {
     rule: 'snapshot',
-    name: 'a snapshot of what is not committed',
+    name: 'a snapshot of uncommitted entries',
     plant: (s) => {
       s.cluster.propose('a', 'z');
       const { index, term, configuration } = {
@@ -529,7 +538,7 @@ const bugs: readonly {
   },
   {
     rule: 'compact',
-    name: 'a log forgotten without a snapshot',
+    name: 'a log compacted without a stored snapshot',
     plant: (s) => {
       const { applied } = s.cluster.replica('a');
       const { meta } = s.cluster.snapshotOf('a', applied.length);
@@ -539,7 +548,7 @@ const bugs: readonly {
   },
   {
     rule: 'install',
-    name: 'a snapshot that replaces a log which ends elsewhere than it does',
+    name: 'a log replaced by a floor that matches no stored snapshot',
     plant: (s) => {
       s.lie('b', ({ log }) => ({ log: { floor: { ...log.floor, term: 9 }, entries: [] } }));
       s.cluster.compact('b');
@@ -547,7 +556,7 @@ const bugs: readonly {
   },
   {
     rule: 'sendSnapshot',
-    name: 'a snapshot sent as another one',
+    name: 'a snapshot sent with the wrong digest',
     plant: (s) => {
       s.cluster.compact('a');
       s.lockstep.settle();
@@ -561,7 +570,7 @@ const bugs: readonly {
   },
   {
     rule: 'identity',
-    name: 'a vote that an earlier incarnation was asked for',
+    name: 'a vote for a request addressed to an earlier incarnation',
     options: withoutPromises,
     plant: (s) => {
       const { term } = s.state('b').hardState;
@@ -578,7 +587,7 @@ const bugs: readonly {
   },
   {
     rule: 'transfer',
-    name: 'a TimeoutNow to a peer that lacks an entry',
+    name: 'a TimeoutNow sent to a peer that lacks an entry',
     plant: (s) => {
       s.cluster.propose('a', 'z');
       const progress = s.state('a').progress.find(({ member }) => member.id === 'b');
@@ -588,7 +597,7 @@ const bugs: readonly {
   },
   {
     rule: 'waive',
-    name: 'a campaign of its own that waives promises',
+    name: 'an ordinary campaign that sets leadershipTransfer',
     options: withoutPromises,
     plant: (s) => {
       s.lieIn('b', 'RequestVote', (message) => ({ ...message, leadershipTransfer: true }));
@@ -597,7 +606,7 @@ const bugs: readonly {
   },
   {
     rule: 'promise',
-    name: 'a campaign by transfer that nobody asked for, in spite of a promise',
+    name: 'a campaign during the vote hold-off, without a TimeoutNow',
     options: { preVote: false },
     plant: (s) => {
       s.run(200);
@@ -609,7 +618,7 @@ const bugs: readonly {
   },
   {
     rule: 'upToDate',
-    name: 'a vote for a transfer to a shorter log',
+    name: 'a vote for a transfer target whose log is behind',
     plant: (s) => {
       const { hardState } = s.state('b');
       s.lie('b', () => ({ currentTerm: hardState.term + 1, votedFor: 'c/c-incarnation' }));
@@ -624,7 +633,7 @@ const bugs: readonly {
   },
   {
     rule: 'askLeader',
-    name: 'a question to somebody that does not lead',
+    name: 'a ReadIndex request sent to a server that is not the leader',
     plant: (s) => {
       s.state('b').leader = memberOf('c');
       s.cluster.read('b');
@@ -632,7 +641,7 @@ const bugs: readonly {
   },
   {
     rule: 'readIndex',
-    name: 'an answer by the round that was under way before the question came',
+    name: 'a ReadIndex response confirmed by a heartbeat round sent before the request',
     plant: (s) => {
       s.cluster.read('a');
       s.cluster.read('b');
@@ -644,7 +653,7 @@ const bugs: readonly {
   },
   {
     rule: 'readIndex',
-    name: 'an answer with another index than what is committed',
+    name: 'a ReadIndex response whose index is not the commit index',
     plant: (s) => {
       s.lieIn('a', 'ReadIndexResponse', (message) => ({ ...message, index: message.index - 1 }));
       s.cluster.read('b');
@@ -653,7 +662,7 @@ const bugs: readonly {
   },
   {
     rule: 'readIndex',
-    name: 'an answer before an entry of the own term is committed',
+    name: "a ReadIndex response before an entry of the leader's term is committed",
     plant: (s) => {
       s.cluster.crash('a');
       s.lockstep.elect('b', ({ message }) => message.kind.includes('Vote'));
@@ -675,7 +684,7 @@ const bugs: readonly {
   },
 ];
 
-/** A leader thinks that a peer holds its log up to `matchIndex`. */
+/** Makes the leader assume that the peer's log matches its own up to `matchIndex`. */
 function believe(progress: Progress, matchIndex: number): void {
   Object.assign(progress, { matchIndex, nextIndex: matchIndex + 1, inflight: [], inflightBytes: 0 });
 }
@@ -688,7 +697,7 @@ function withLast(log: Observed['log'], entry: Entry): Observed['log'] {
   return { ...log, entries: [...log.entries.slice(0, -1), { ...entry, index: log.entries.length }] };
 }
 
-describe('the model of the dissertation names the rule that is broken', () => {
+describe('the reference model reports which rule an injected bug breaks', () => {
   test.each(bugs)('$rule: $name', ({ rule, options, plant }) => {
     const sabotage = new Sabotage(options);
     let caught: unknown = null;
@@ -703,11 +712,11 @@ describe('the model of the dissertation names the rule that is broken', () => {
     expect(caught.message).toMatch(/^rule "[^"]+": [a-e] /);
   });
 
-  test('each of its rules was seen to be broken', () => {
+  test('every rule is covered by at least one injected bug', () => {
     expect([...new Set(bugs.map(({ rule }) => rule))].sort()).toEqual(Object.keys(rules).sort());
   });
 
-  test('the same stories without a bug pass', () => {
+  test('the same kinds of steps pass when no bug is injected', () => {
     for (const options of [{}, withoutPromises]) {
       const story = new Sabotage(options);
       story.change('a', { add: [memberOf('d')] });

@@ -17,26 +17,26 @@ const rough: Weights = {
   restart: 12,
   failWrite: 1,
   wipe: 0,
-  cut: 6,
+  partition: 6,
   read: 25,
   transfer: 6,
 };
 
 const profiles = {
-  'servers that stay': { options: {}, founders: [2, 6], weights: rough },
-  'leaders that come and go': {
+  'fixed membership': { options: {}, initialVoters: [2, 6], weights: rough },
+  'frequent leader changes': {
     options: { preVote: false, checkQuorum: false },
-    founders: [3, 6],
-    weights: { ...rough, duplicate: 120, crash: 5, restart: 20, cut: 16 },
+    initialVoters: [3, 6],
+    weights: { ...rough, duplicate: 120, crash: 5, restart: 20, partition: 16 },
   },
-  'members that come and go': {
+  'membership changes': {
     options: {},
-    founders: [1, 5],
+    initialVoters: [1, 5],
     weights: { ...rough, change: 35, abort: 5 },
   },
-  'all of it, and nothing that holds back an election': {
+  'all faults, without pre-vote or CheckQuorum': {
     options: { checkQuorum: false, preVote: false },
-    founders: [2, 6],
+    initialVoters: [2, 6],
     weights: {
       ...rough,
       change: 60,
@@ -47,17 +47,17 @@ const profiles = {
       restart: 30,
       failWrite: 6,
       wipe: 2,
-      cut: 16,
+      partition: 16,
     },
   },
-  'members that lose their disks': {
+  'wiped disks': {
     options: { checkQuorum: false },
-    founders: [3, 6],
-    weights: { ...rough, change: 15, abort: 2, wipe: 3, cut: 6 },
+    initialVoters: [3, 6],
+    weights: { ...rough, change: 15, abort: 2, wipe: 3, partition: 6 },
   },
 } satisfies Record<string, Profile>;
 
-describe('the core, in lockstep with the rules of the dissertation', () => {
+describe('the core, checked step by step against the reference model of the dissertation', () => {
   const sum = {
     changes: 0,
     joint: 0,
@@ -71,23 +71,23 @@ describe('the core, in lockstep with the rules of the dissertation', () => {
   };
 
   test.each<[keyof typeof profiles, number, number[]]>([
-    ['servers that stay', 3, []],
-    ['leaders that come and go', 6, []],
-    ['members that come and go', 6, []],
-    ['members that lose their disks', 6, [24]],
-    ['all of it, and nothing that holds back an election', 12, []],
-  ])('does nothing that they do not allow: %s', (name, runs, failedOnce) => {
+    ['fixed membership', 3, []],
+    ['frequent leader changes', 6, []],
+    ['membership changes', 6, []],
+    ['wiped disks', 6, [24]],
+    ['all faults, without pre-vote or CheckQuorum', 12, []],
+  ])('breaks no rule in random runs with %s', (name, runs, failedOnce) => {
     fc.assert(
       fc.property(fc.nat(), (seed) => {
         const { seen } = new LockstepChaos(seed, profiles[name]).run(6000);
         for (const what of Object.keys(seen) as (keyof typeof seen)[]) sum[what] += seen[what];
       }),
-      // A schedule is not made shorter by a smaller seed.
+      // Shrinking is off, because a smaller seed does not give a shorter schedule.
       { numRuns: runs, examples: failedOnce.map((seed) => [seed]), endOnFailure: true },
     );
   });
 
-  test('and it did much: a chaos in which nothing happens would prove nothing', () => {
+  test('exercised every kind of event often enough in the random runs', () => {
     const least = {
       changes: 10,
       joint: 20,

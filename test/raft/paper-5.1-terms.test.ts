@@ -4,14 +4,14 @@ import { Single } from './single.ts';
 
 /** Paper 5.1: terms act as a logical clock. */
 describe('terms (paper 5.1)', () => {
-  test('a replica that sees a later term follows in it, with a vote to give', () => {
+  test('a replica that sees a higher term adopts it as a follower that has not voted', () => {
     const n1 = new Single();
     n1.hear('n2', { kind: 'Heartbeat', term: 4, round: 1, leaderCommit: 0, freshness: null });
     expect(n1.state.hardState).toEqual({ term: 4, votedFor: null });
     expect(n1.state.leader?.id).toBe('n2');
   });
 
-  test('a leader that sees a later term steps down', () => {
+  test('a leader that sees a higher term steps down', () => {
     const n1 = new Single().lead();
     expect(n1.state.role).toBe('leader');
     n1.hear('n3', {
@@ -28,7 +28,7 @@ describe('terms (paper 5.1)', () => {
     expect(n1.core.propose(n1.now, [{ kind: 'noop' }])).toEqual({ accepted: false, reason: 'not-leader' });
   });
 
-  test('requests of an older term are answered with the present one and change nothing', () => {
+  test('requests with a stale term are refused with the current term and change nothing', () => {
     const n1 = new Single({ hardState: { term: 7, votedFor: null } });
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -71,7 +71,7 @@ describe('terms (paper 5.1)', () => {
     expect(n1.state.leaderHeardAt).toBe(null);
   });
 
-  test('answers of an older term are dropped', () => {
+  test('responses with a stale term are dropped', () => {
     const n1 = new Single().lead();
     n1.hear('n3', { kind: 'VoteResponse', term: 1, granted: true });
     n1.hear('n3', {
@@ -87,7 +87,7 @@ describe('terms (paper 5.1)', () => {
     expect(n1.state.progress.map(({ matchIndex }) => matchIndex)).toEqual([0, 0]);
   });
 
-  test('a deposed leader that nobody told learns from the answer to its next heartbeat', () => {
+  test('a deposed leader steps down when it receives the response to its next heartbeat', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     const withoutN1 = ({ from, to }: { from: { id: string }; to: { id: string } }) =>

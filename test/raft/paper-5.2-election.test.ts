@@ -6,9 +6,9 @@ import { Single } from './single.ts';
 
 const noPreVote = { preVote: false };
 
-/** Paper 5.2, with the pre-vote of dissertation 9.6 where a test does not switch it off. */
+/** Paper 5.2. Pre-vote (dissertation 9.6) is on unless a test turns it off. */
 describe('leader election (paper 5.2)', () => {
-  test('a follower that hears no leader for an election timeout campaigns', () => {
+  test('a follower campaigns after an election timeout without contact from a leader', () => {
     const n1 = new Single({ options: noPreVote });
     const due = n1.core.deadline ?? 0;
     expect(due).toBeGreaterThanOrEqual(500);
@@ -20,7 +20,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.state.hardState).toEqual({ term: 2, votedFor: { id: 'n1', incarnation: 'n1-incarnation' } });
   });
 
-  test('it asks for votes only when its own is durable, and counts it only then', () => {
+  test('a candidate requests votes, and counts its own, only once its own vote is durable', () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0);
     expect(n1.said()).toEqual([]);
@@ -37,7 +37,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.state.votes.map(({ member }) => member.id)).toEqual(['n1']);
   });
 
-  test('a majority elects, and the new leader says so at once', () => {
+  test('a candidate wins with a majority, and contacts its followers at once', () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0)
       .persistAll()
@@ -55,7 +55,7 @@ describe('leader election (paper 5.2)', () => {
     ]);
   });
 
-  test('one vote twice is one vote', () => {
+  test('duplicate votes count once', () => {
     const voters = votersOf('n1', 'n2', 'n3', 'n4', 'n5');
     const n1 = new Single({ configuration: voters, options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
@@ -65,7 +65,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.state.role).toBe('leader');
   });
 
-  test('votes of an earlier campaign do not count in a later one', () => {
+  test('votes from an earlier campaign do not count in a later one', () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
     n1.at(n1.core.deadline ?? 0).persistAll();
@@ -75,7 +75,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.state.drops['stale-term']).toBe(1);
   });
 
-  test('only the listed pair of id and incarnation has a vote', () => {
+  test('a vote counts only if both its id and its incarnation belong to a voter', () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
     const vote = { kind: 'VoteResponse', term: 2, granted: true } as const;
@@ -113,7 +113,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.state.role).toBe('candidate');
   });
 
-  test('a replica votes once in a term, and repeats itself when asked again', () => {
+  test('a replica votes once per term, and grants the same vote again on a repeated request', () => {
     const n1 = new Single();
     n1.now = 600;
     const request = {
@@ -131,7 +131,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 
-  test('a voter checks no membership: it may not know yet that the candidate became a voter', () => {
+  test('a replica votes for a candidate outside its configuration, which may be out of date', () => {
     const n1 = new Single();
     n1.now = 600;
     n1.hear('n9', {
@@ -144,7 +144,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.said()).toContainEqual({ kind: 'VoteResponse', term: 5, granted: true });
   });
 
-  test('a candidate that hears the leader of its term follows it', () => {
+  test('a candidate becomes a follower on a heartbeat from the leader of its term', () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
     n1.hear('n2', { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null });
@@ -152,7 +152,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.state.leader?.id).toBe('n2');
   });
 
-  test('a split vote is followed by another campaign, after a wait drawn anew', () => {
+  test('a split vote is followed by another campaign after a new random timeout', () => {
     const n1 = new Single({ options: noPreVote });
     const first = n1.core.deadline ?? 0;
     n1.at(first).persistAll();
@@ -164,7 +164,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.state.hardState.term).toBe(3);
   });
 
-  test('a second leader of one term stops the replica that sees it', () => {
+  test('a replica throws an InvariantViolation when it sees two leaders in one term', () => {
     const n1 = new Single();
     n1.hear('n2', { kind: 'Heartbeat', term: 4, round: 1, leaderCommit: 0, freshness: null });
     const hear = () =>
@@ -177,7 +177,7 @@ describe('leader election (paper 5.2)', () => {
     ).toThrow('two leaders in term 2: n1');
   });
 
-  test('a single voter elects itself at once, whatever it restarts from', () => {
+  test('a sole voter elects itself immediately on startup', () => {
     const configuration = votersOf('n1');
     const n1 = new Single({ configuration, hardState: { term: 6, votedFor: null } });
     expect(n1.state.role).toBe('candidate');
@@ -189,7 +189,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.core.deadline).toBe(null);
   });
 
-  test('a single voter with a learner sends it heartbeats and needs no answer', () => {
+  test('a sole voter stays leader although its learner never responds', () => {
     const configuration = {
       id: '1.1',
       voters: [memberOf('n1')],
@@ -204,7 +204,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.state.role).toBe('leader');
   });
 
-  test('three replicas left to themselves elect one leader, and keep it', () => {
+  test('three replicas elect one leader and keep it', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { clockGapMs: 250 } });
     cluster.run(3000);
     expect(cluster.leaders.length).toBe(1);
@@ -214,7 +214,7 @@ describe('leader election (paper 5.2)', () => {
     for (const { core } of cluster.replicas) expect(core?.state.leader?.id).toBe(cluster.leaders[0]?.id);
   });
 
-  test('a configuration of another cluster is no log of ours', () => {
+  test('an AppendEntries with a configuration entry from another cluster is dropped as malformed', () => {
     const n1 = new Single();
     const foreign = { ...configurationEntry(votersOf('n1')), index: 2, clusterId: 'another' };
     n1.hear('n2', {

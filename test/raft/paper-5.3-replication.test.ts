@@ -8,7 +8,7 @@ import { Single } from './single.ts';
 const voters = votersOf('n1', 'n2', 'n3');
 
 describe('log replication (paper 5.3)', () => {
-  test('a command goes to the followers, is committed by a majority, and applied by all', () => {
+  test('a command is replicated to the followers, committed by a majority, and applied by all', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     const result = cluster.propose('n1', 'x=1', 'y=2');
@@ -16,14 +16,14 @@ describe('log replication (paper 5.3)', () => {
     expect(cluster.underWay('AppendEntries', 'n2').map(({ entries }) => entries.length)).toEqual([2]);
     cluster.settle();
     expect(cluster.core('n1').state.commitIndex).toBe(4);
-    // Followers learn what is committed with the next heartbeat.
+    // Followers learn the new commit index from the next heartbeat.
     cluster.run(100);
     for (const { applied } of cluster.replicas) {
       expect(applied.map(({ kind }) => kind)).toEqual(['configuration', 'noop', 'command', 'command']);
     }
   });
 
-  test('a leader begins its term with a no-op, and proposes nothing while it only hopes to lead', () => {
+  test('a follower refuses proposals, and a new leader begins its term with a no-op', () => {
     const n1 = new Single();
     expect(n1.core.propose(0, [{ kind: 'noop' }])).toEqual({ accepted: false, reason: 'not-leader' });
     n1.lead();
@@ -31,7 +31,7 @@ describe('log replication (paper 5.3)', () => {
     expect(n1.state.termStartIndex).toBe(2);
   });
 
-  test('a follower takes entries only where the logs agree, and says where they may', () => {
+  test('a follower rejects entries if the previous entry does not match, and hints where the logs may match', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2]) });
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -66,7 +66,7 @@ describe('log replication (paper 5.3)', () => {
     expect(n1.state.log.lastIndex).toBe(4);
   });
 
-  test('only a real conflict cuts the log: an old, short append cuts nothing', () => {
+  test('a stale, shorter AppendEntries without a conflict does not truncate the log', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1]) });
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -89,7 +89,7 @@ describe('log replication (paper 5.3)', () => {
     expect(n1.said().at(-1)).toMatchObject({ accepted: true, matchIndex: 2, verifiedIndex: 2 });
   });
 
-  test('a conflict cuts from the first entry that differs, in the same write as what replaces it', () => {
+  test('a conflict truncates from the first differing entry, in the same write as the new entries', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2, 2]) });
     const entries = [command(2, 1), command(3, 3), command(4, 3)];
     n1.hear('n2', {
@@ -116,9 +116,9 @@ describe('log replication (paper 5.3)', () => {
     ]);
   });
 
-  test('a cut of what no write holds yet cuts nothing on disk', () => {
+  test('truncating entries that were never submitted for writing does not truncate the log on disk', () => {
     const n1 = new Single({ entries: logOf(voters, [1]) });
-    // Two leaders within one turn of the event loop: nothing is drained in between.
+    // Two leaders send entries within one event-loop turn, so no effects are drained in between.
     const hear = (from: string, term: Term, entries: ReturnType<typeof command>[]) =>
       n1.core.receive(0, {
         clusterId: n1.state.clusterId,
@@ -135,7 +135,7 @@ describe('log replication (paper 5.3)', () => {
     ]);
   });
 
-  test('a configuration is in force from its entry on, and gone when that is cut', () => {
+  test('a configuration takes effect when it is appended, and is undone when its entry is truncated', () => {
     const n1 = new Single({ entries: logOf(voters, [1]) });
     const entry = {
       ...logOf(votersOf('n1', 'n2'), [2])[0],
@@ -167,7 +167,7 @@ describe('log replication (paper 5.3)', () => {
     expect(n1.state.configurations.map(({ index }) => index)).toEqual([0, 1]);
   });
 
-  test('a follower commits what it verified, not what else happens to lie in its log', () => {
+  test("a follower commits only entries that are verified to match the leader's log", () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2]) });
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -182,7 +182,7 @@ describe('log replication (paper 5.3)', () => {
     expect(n1.state.commitIndex).toBe(2);
   });
 
-  test('commit never goes back when a later leader knows less', () => {
+  test('the commit index does not decrease when a later leader sends a lower one', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -203,7 +203,7 @@ describe('log replication (paper 5.3)', () => {
     expect(n1.state.commitIndex).toBe(3);
   });
 
-  test('a conflict with a committed entry stops the replica', () => {
+  test('a conflict with a committed entry throws an InvariantViolation', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -226,7 +226,7 @@ describe('log replication (paper 5.3)', () => {
     expect(conflict).toThrow('has another entry at 3, though the log is committed here up to 3');
   });
 
-  test('a leader that replaces its own entry stops the replica', () => {
+  test('a follower throws if a leader replaces an entry that it sent in the same term', () => {
     const n1 = new Single({ entries: logOf(voters, [1]) });
     const send = (term: Term) => () =>
       n1.hear('n2', {
@@ -242,20 +242,20 @@ describe('log replication (paper 5.3)', () => {
   });
 });
 
-describe('logs that a new leader finds (paper, figure 7)', () => {
+describe('follower logs that a new leader may find (paper, figure 7)', () => {
   const leader = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
   test.each([
     { name: 'a: one entry short', log: [1, 1, 1, 4, 4, 5, 5, 6, 6], rejections: 1 },
     { name: 'b: far behind', log: [1, 1, 1, 4], rejections: 1 },
-    { name: 'c: one entry too many', log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6], rejections: 0 },
-    { name: 'd: entries of a later term', log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7], rejections: 0 },
-    { name: 'e: too short, and its own entries', log: [1, 1, 1, 4, 4, 4, 4], rejections: 1 },
+    { name: 'c: one extra entry', log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6], rejections: 0 },
+    { name: 'd: extra entries from a later term', log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7], rejections: 0 },
+    { name: 'e: missing and conflicting entries', log: [1, 1, 1, 4, 4, 4, 4], rejections: 1 },
     {
-      name: 'f: entries of two terms nobody else has',
+      name: 'f: entries from two terms that no other server has',
       log: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
       rejections: 1,
     },
-  ])('$name: becomes the leader’s log after $rejections rejections', ({ log, rejections }) => {
+  ])("$name: matches the leader's log after $rejections rejections", ({ log, rejections }) => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], {
       start: (id) => {
         const entries = logOf(votersOf('n1', 'n2', 'n3'), id === 'n2' ? log : leader);
@@ -266,7 +266,7 @@ describe('logs that a new leader finds (paper, figure 7)', () => {
     cluster.onSend = ({ id }, { message }) => {
       if (id === 'n2' && message.kind === 'AppendEntriesResponse' && !message.accepted) rejected += 1;
     };
-    // n2's own log may be later, then n3 votes.
+    // If the log of n2 is more up to date, n1 wins with the vote of n3.
     cluster.elect('n1');
     cluster.run(300);
     const expected = runsOf(cluster.replica('n1').disk.entries);

@@ -14,7 +14,7 @@ const append = {
 } as const;
 
 describe('follower and candidate crashes (paper 5.5)', () => {
-  test('a leader retries for as long as it takes, and a follower that restarts gets everything', () => {
+  test('a leader retries indefinitely, so a follower that restarts receives every entry', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     cluster.run(200);
@@ -30,7 +30,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
     expect(cluster.core('n1').state.hardState.term).toBe(2);
   });
 
-  test('whoever does not answer is sent heartbeats, and no more entries than one window', () => {
+  test('a leader sends an unresponsive follower less than one window of appends', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     cluster.run(200);
@@ -50,7 +50,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
     expect(cluster.core('n1').state.commitIndex).toBe(103);
   });
 
-  test('one crash of three is survived, two are not', () => {
+  test('a cluster of three commits with one replica down, but not with two', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     cluster.run(200);
@@ -68,7 +68,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
     expect(cluster.leaders.map(({ core }) => core?.state.commitIndex)).toEqual([5]);
   });
 
-  test('a follower that stored entries and crashed before it answered hears them again, and has them once', () => {
+  test('a follower that crashes between storing and acknowledging an entry does not store it twice', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     cluster.run(200);
@@ -88,7 +88,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
     }
   });
 
-  test('a voter that crashed after its vote was durable repeats it, and gives it to nobody else', () => {
+  test('a voter that restarts repeats its durable vote and refuses other candidates', () => {
     const first = new Single();
     first.now = 600;
     const request = {
@@ -108,7 +108,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
     ]);
   });
 
-  test('a candidate that crashed campaigns in a later term when it is back', () => {
+  test('a candidate that crashes restarts as a follower, and next campaigns in a higher term', () => {
     const first = new Single({ options: { preVote: false } });
     first.at(first.core.deadline ?? 0).persistAll();
     expect(first.state.hardState.term).toBe(2);
@@ -124,7 +124,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
     expect(n1.state.hardState.term).toBe(3);
   });
 
-  test('the others elect a leader without a candidate that crashed in its campaign', () => {
+  test('the other replicas elect a leader when a candidate crashes during its campaign', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { preVote: false } });
     cluster.fire('n1');
     expect(cluster.core('n1').state.role).toBe('candidate');
@@ -133,8 +133,9 @@ describe('follower and candidate crashes (paper 5.5)', () => {
     expect(cluster.leaders).toHaveLength(1);
   });
 
-  test('an append heard twice leaves the same state as one heard once', () => {
-    // Hearing a leader draws another timeout, which is no part of what the append says.
+  test('receiving an AppendEntries twice leaves the same state as receiving it once', () => {
+    // Each message from the leader picks a new random election timeout. This range has only one possible
+    // value.
     const options = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 501 };
     const once = new Single({ options }).hear('n2', append).persistAll();
     const twice = new Single({ options }).hear('n2', append).persistAll();

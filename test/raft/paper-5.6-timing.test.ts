@@ -4,7 +4,7 @@ import { Cluster } from './cluster.ts';
 import { command } from './sample-log.ts';
 import { Single } from './single.ts';
 
-/** A cluster in which every message takes `delayMs`: the paper's broadcast time is twice that. */
+/** A cluster in which every message takes `delayMs` to arrive. The paper's broadcast time is twice that. */
 class SlowNetwork extends Cluster {
   delayMs = 0;
   readonly leadersByTerm = new Map<number, Set<string>>();
@@ -52,7 +52,7 @@ const ids = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const seeds = Array.from({ length: 20 }, (_, seed) => seed);
 
 describe('timing and availability (paper 5.6)', () => {
-  test('a candidate whose disk is slower than an election deposes nobody by another term, and asks once it can', () => {
+  test('a candidate whose disk is slower than the election timeout keeps its term, and wins once its vote is durable', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.replica('n1').disk.persistsAtOnce = false;
     while (cluster.core('n1').state.role !== 'candidate') {
@@ -67,24 +67,28 @@ describe('timing and availability (paper 5.6)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
   });
 
-  test.each([1, 10, 50])('with messages of %i ms a leader is elected, and kept for minutes', (delayMs) => {
-    const cluster = new SlowNetwork(ids);
-    cluster.delayMs = delayMs;
-    cluster.live(5000);
-    expect(cluster.leaders).toHaveLength(1);
-    const term = cluster.leaders[0]?.core?.state.hardState.term;
-    cluster.live(120_000);
-    expect(cluster.leaders.map(({ core }) => core?.state.hardState.term)).toEqual([term]);
-  });
+  test.each([1, 10, 50])(
+    'with a message delay of %i ms, a leader is elected and stays for two minutes',
+    (delayMs) => {
+      const cluster = new SlowNetwork(ids);
+      cluster.delayMs = delayMs;
+      cluster.live(5000);
+      expect(cluster.leaders).toHaveLength(1);
+      const term = cluster.leaders[0]?.core?.state.hardState.term;
+      cluster.live(120_000);
+      expect(cluster.leaders.map(({ core }) => core?.state.hardState.term)).toEqual([term]);
+    },
+  );
 
-  test('with messages slower than elections nothing is decided, and nothing is decided wrongly', () => {
+  test('with message delays above the election timeout, nothing commits but safety holds', () => {
     for (const options of [{}, { preVote: false }, { preVote: false, checkQuorum: false }]) {
       const cluster = new SlowNetwork(ids, { options });
       cluster.delayMs = 1500;
       cluster.live(60_000);
       expect(cluster.commitIndex).toBe(0);
-      for (const [term, leaders] of cluster.leadersByTerm) expect(leaders.size, `leaders of ${term}`).toBe(1);
-      // Safety never depended on time; with quicker messages availability comes back.
+      for (const [term, leaders] of cluster.leadersByTerm)
+        expect(leaders.size, `leaders of term ${term}`).toBe(1);
+      // Safety does not depend on timing. With faster messages, the cluster becomes available again.
       cluster.delayMs = 5;
       cluster.live(20_000);
       expect(cluster.leaders).toHaveLength(1);
@@ -93,16 +97,16 @@ describe('timing and availability (paper 5.6)', () => {
     }
   });
 
-  test('a failed leader is missed for about an election timeout', () => {
+  test('a crashed leader is replaced after about one election timeout', () => {
     for (const seed of seeds) {
       const cluster = new SlowNetwork(ids, { seed });
       cluster.delayMs = 5;
       cluster.live(5000);
       const [leader] = cluster.leaders;
-      if (leader === undefined) throw new Error('nobody leads');
+      if (leader === undefined) throw new Error('the cluster has no leader');
       cluster.crash(leader.id);
       const { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatIntervalMs } = cluster.options;
-      // Whoever heard it last was told so one heartbeat interval ago at most.
+      // The followers received their last heartbeat at most one heartbeat interval ago.
       cluster.live(electionTimeoutMinMs - heartbeatIntervalMs);
       expect(cluster.leaders, `seed ${seed}: too early`).toEqual([]);
       cluster.live(2 * electionTimeoutMaxMs);
@@ -110,7 +114,7 @@ describe('timing and availability (paper 5.6)', () => {
     }
   });
 
-  test('entries that were under way for long keep no dead leader in office, and are taken all the same', () => {
+  test('delayed AppendEntries from a dead leader are accepted, but do not postpone an election', () => {
     const n1 = new Single();
     n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
     const roles: string[] = [];

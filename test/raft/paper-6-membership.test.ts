@@ -10,7 +10,7 @@ const jointOf = (from: string, to: string): Configuration => ({
   outgoing: [...from].map(memberOf),
 });
 
-/** Every set of these servers that decides alone. */
+/** Returns every subset of `servers` that is a quorum of the configuration. */
 function quorums(configuration: Configuration, servers: string): string[] {
   const sets = Array.from({ length: 2 ** servers.length }, (_, bits) =>
     [...servers].filter((_server, at) => ((bits >> at) & 1) === 1).join(''),
@@ -26,8 +26,8 @@ function disjoint(a: Configuration, b: Configuration, servers: string): string[]
   );
 }
 
-describe('why a configuration is not simply replaced by another (paper 6, figure 10)', () => {
-  test('from three servers to five there are two majorities without a server in common', () => {
+describe('why a cluster cannot switch configurations directly (paper 6, figure 10)', () => {
+  test('a direct change from three servers to five allows two disjoint majorities', () => {
     expect(disjoint(threeOf('abc'), threeOf('abcde'), 'abcde')).toContain('ab and cde');
   });
 
@@ -38,7 +38,7 @@ describe('why a configuration is not simply replaced by another (paper 6, figure
     ['ab', 'a'],
     ['a', 'ab'],
     ['abcd', 'bcde'],
-  ])('a joint configuration of %s and %s shares a server with every majority of either', (from, to) => {
+  ])('the joint configuration of %s and %s intersects every majority of both', (from, to) => {
     const joint = jointOf(from, to);
     expect(disjoint(threeOf(from), joint, 'abcdef')).toEqual([]);
     expect(disjoint(joint, threeOf(to), 'abcdef')).toEqual([]);
@@ -46,7 +46,10 @@ describe('why a configuration is not simply replaced by another (paper 6, figure
   });
 });
 
-/** a, b, c with learners d, e that hold the log; a has appended C_old,new for a, d, e, and nobody else heard. */
+/**
+ * Returns a cluster of voters a, b, c and caught-up learners d, e. Leader a has appended C_old,new with the
+ * new voters a, d, e, and no other server has received it yet.
+ */
 function entering(): ChangingCluster {
   const cluster = new ChangingCluster('abc', 'de');
   cluster.elect('a');
@@ -63,7 +66,7 @@ function entering(): ChangingCluster {
   return cluster;
 }
 
-describe('the two phases (paper 6, figure 11)', () => {
+describe('the two phases of joint consensus (paper 6, figure 11)', () => {
   test('a server uses the latest configuration in its log, committed or not', () => {
     const cluster = entering();
     expect(cluster.membersAt('a')).toBe('ade|abc|');
@@ -74,30 +77,36 @@ describe('the two phases (paper 6, figure 11)', () => {
     expect(cluster.committedBy('b')).toBe(3);
   });
 
-  test('entries go to the servers of both configurations', () => {
+  test('entries are replicated to the servers of both configurations', () => {
     const cluster = entering();
     cluster.propose('a', 'x');
     const receivers = cluster.network.filter(({ message }) => message.kind === 'AppendEntries');
     expect(new Set(receivers.map(({ to }) => to.id))).toEqual(new Set(['b', 'c', 'd', 'e']));
   });
 
-  test.each(['abc', 'ade', 'ab', 'ad'])('%s alone do not commit while it is joint', (ids) => {
-    const cluster = entering();
-    cluster.settle(among(ids));
-    expect(cluster.committedBy('a')).toBe(3);
-  });
+  test.each(['abc', 'ade', 'ab', 'ad'])(
+    'the servers %s alone cannot commit in the joint configuration',
+    (ids) => {
+      const cluster = entering();
+      cluster.settle(among(ids));
+      expect(cluster.committedBy('a')).toBe(3);
+    },
+  );
 
-  test.each(['abd', 'abe', 'acd', 'bd'])('%s decide, with a majority of each', (ids) => {
-    const cluster = entering();
-    cluster.settle(among(`a${ids}`));
-    expect(cluster.committedBy('a')).toBeGreaterThanOrEqual(4);
-  });
+  test.each(['abd', 'abe', 'acd', 'bd'])(
+    'the servers %s and the leader commit, because they include a majority of both configurations',
+    (ids) => {
+      const cluster = entering();
+      cluster.settle(among(`a${ids}`));
+      expect(cluster.committedBy('a')).toBeGreaterThanOrEqual(4);
+    },
+  );
 
   test.each([
     ['b', 'bc'],
     ['d', 'ade'],
     ['b', 'bde'],
-  ])('%s is not elected by %s, a majority of one configuration', (candidate, electors) => {
+  ])('%s is not elected by %s, which is a majority of only one configuration', (candidate, electors) => {
     const cluster = entering();
     cluster.settle(({ message }) => message.kind !== 'AppendEntriesResponse');
     for (const id of 'abcde') if (!electors.includes(id)) cluster.crash(id);
@@ -109,16 +118,19 @@ describe('the two phases (paper 6, figure 11)', () => {
     expect(cluster.leaders, candidate).toEqual([]);
   });
 
-  test.each([...'bde'])('any server of either may lead: %s does, and finishes the change', (candidate) => {
-    const cluster = entering();
-    cluster.settle(({ message }) => message.kind !== 'AppendEntriesResponse');
-    cluster.crash('a');
-    cluster.elect(candidate, ({ message }) => message.kind !== 'AppendEntries');
-    cluster.run(5000);
-    for (const id of 'de') expect(cluster.membersAt(id)).toBe('ade||');
-  });
+  test.each([...'bde'])(
+    'a server from either configuration can become leader and finish the change: %s',
+    (candidate) => {
+      const cluster = entering();
+      cluster.settle(({ message }) => message.kind !== 'AppendEntriesResponse');
+      cluster.crash('a');
+      cluster.elect(candidate, ({ message }) => message.kind !== 'AppendEntries');
+      cluster.run(5000);
+      for (const id of 'de') expect(cluster.membersAt(id)).toBe('ade||');
+    },
+  );
 
-  test('if nobody but the old leader heard of the change, another is elected without it', () => {
+  test('a change that only the old leader has is rolled back when another leader is elected', () => {
     const cluster = entering();
     cluster.crash('a');
     cluster.network = [];
@@ -131,7 +143,7 @@ describe('the two phases (paper 6, figure 11)', () => {
     expect(cluster.eventsOf('a', 'configuration-changed').at(-1)?.rolledBack).toBe(true);
   });
 
-  test('once C_new is committed the old servers are not needed, and can be shut down', () => {
+  test('once C_new is committed, the old servers can be shut down', () => {
     const cluster = entering();
     cluster.run(1000);
     expect(cluster.outcome('a')).toBe('completed');
@@ -146,8 +158,8 @@ describe('the two phases (paper 6, figure 11)', () => {
   });
 });
 
-describe('the three issues (paper 6)', () => {
-  test('new servers that hold nothing hold up nothing: they do not vote until they have caught up', () => {
+describe('the three further issues of reconfiguration (paper 6)', () => {
+  test('new servers with empty logs do not block commits, because they do not vote until they have caught up', () => {
     const cluster = new ChangingCluster('a', 'bcde');
     cluster.runUntil(() => cluster.core('a').state.role === 'leader');
     for (const id of 'bcde') cluster.crash(id);
@@ -158,12 +170,12 @@ describe('the three issues (paper 6)', () => {
     expect(cluster.committedBy('a')).toBe(cluster.core('a').state.log.lastIndex);
   });
 
-  test('a leader that is not part of the new configuration steps down when that is committed, not before', () => {
+  test('a leader that is not in the new configuration steps down only once that configuration is committed', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(200);
     cluster.change('a', { remove: ['a'] });
-    // Entry 3 is joint, entry 4 the new configuration, which nobody acknowledges yet.
+    // Entry 3 is the joint configuration. Entry 4 is the new one, and its acknowledgements are dropped.
     cluster.run(100, ({ message }) => !('matchIndex' in message) || message.matchIndex < 4);
     expect(cluster.membersAt('a')).toBe('bc||');
     expect(cluster.committedBy('a')).toBe(3);
@@ -172,7 +184,7 @@ describe('the three issues (paper 6)', () => {
     expect(cluster.committedBy('a')).toBe(cluster.core('a').state.log.lastIndex);
   });
 
-  test('removed servers do not disrupt the cluster, with PreVote or without', () => {
+  test('removed servers do not disrupt the cluster, with or without PreVote', () => {
     for (const preVote of [true, false]) {
       const cluster = new ChangingCluster('abcd', '', { preVote });
       cluster.elect('a');

@@ -5,7 +5,7 @@ import { command, votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
 const configuration = votersOf('n1', 'n2', 'n3');
-/** A snapshot of entries 1 to 5, the last of term 2. */
+/** A snapshot of entries 1 to 5. The last entry has term 2. */
 const { meta: snapshot, data } = snapshotOf([], { index: 5, term: 2, configuration });
 const install = { kind: 'InstallSnapshot', term: 3, snapshot, offset: 0, data } as const;
 
@@ -18,7 +18,7 @@ function led(count: number): Cluster {
   return cluster;
 }
 
-/** n1 with entries of the given terms, entry 1 being the configuration. */
+/** Returns replica n1 with a log of the given terms. Entry 1 is the configuration. */
 function holding(terms: readonly number[]): Single {
   const [first, ...others] = terms;
   return new Single({
@@ -29,7 +29,7 @@ function holding(terms: readonly number[]): Single {
   });
 }
 
-/** It hears the whole snapshot, and its disk does what it is asked. */
+/** Delivers the complete snapshot to n1 and completes all resulting disk writes. */
 function installs(n1: Single): Single {
   n1.hear('n2', install);
   const chunk = n1.chunks.at(-1);
@@ -42,7 +42,7 @@ function installs(n1: Single): Single {
 }
 
 describe('taking snapshots (paper 7)', () => {
-  test('each server takes its own, when it wants to, of what is committed', () => {
+  test('each server takes snapshots independently, and only of committed entries', () => {
     const cluster = led(10);
     cluster.compact('n2', 8);
     expect(cluster.core('n2').state.log).toMatchObject({ floorIndex: 8, floorTerm: 2, lastIndex: 12 });
@@ -57,14 +57,14 @@ describe('taking snapshots (paper 7)', () => {
     );
   });
 
-  test('it holds the last included index and term, and the latest configuration up to there', () => {
+  test('a snapshot records the last included index and term, and the configuration at that index', () => {
     const cluster = led(3);
     expect(cluster.compact('n1')).toMatchObject({ index: 5, term: 2, configuration: { id: '1.1' } });
     expect(cluster.replica('n1').disk).toMatchObject({ floor: { index: 5, term: 2 }, entries: [] });
     expect(cluster.replica('n1').disk.floor.configuration?.id).toBe('1.1');
   });
 
-  test('the first entry after it passes the consistency check, which needs the index and term before it', () => {
+  test('the first entry after a snapshot passes the consistency check', () => {
     const cluster = led(3);
     for (const id of ['n1', 'n2', 'n3']) cluster.compact(id);
     cluster.propose('n1', 'after');
@@ -74,7 +74,7 @@ describe('taking snapshots (paper 7)', () => {
     expect(cluster.core('n2').state.log.lastIndex).toBe(6);
   });
 
-  test('a restart restores the state machine from it and applies what comes after it, once', () => {
+  test('a restart restores the snapshot and applies each later entry once', () => {
     const cluster = led(3);
     const before = cluster.replica('n3').applied;
     cluster.compact('n3', 4);
@@ -85,7 +85,7 @@ describe('taking snapshots (paper 7)', () => {
     expect(cluster.replica('n3').applied).toEqual(before);
   });
 
-  test('a log that is a snapshot and nothing else still decides who is up to date', () => {
+  test('a fully compacted log still counts in the up-to-date check of an election', () => {
     const cluster = led(3);
     cluster.crash('n3');
     cluster.propose('n1', 'missed by n3');
@@ -99,7 +99,7 @@ describe('taking snapshots (paper 7)', () => {
 });
 
 describe('InstallSnapshot (paper 7, figure 13)', () => {
-  test('is sent to whoever needs what the leader has discarded, and to nobody else', () => {
+  test('is sent only to a follower that needs entries that the leader has discarded', () => {
     const cluster = led(3);
     cluster.crash('n3');
     cluster.propose('n1', 'x');
@@ -115,14 +115,14 @@ describe('InstallSnapshot (paper 7, figure 13)', () => {
     expect(cluster.replica('n3').applied).toEqual(cluster.replica('n1').applied);
   });
 
-  test('of an older term is refused with the present one', () => {
+  test('with a stale term is refused with the current term', () => {
     const n1 = new Single({ hardState: { term: 4, votedFor: null } });
     n1.hear('n2', install);
     expect(n1.said()).toMatchObject([{ kind: 'InstallSnapshotResponse', term: 4 }]);
     expect(n1.chunks).toEqual([]);
   });
 
-  test('keeps a follower from campaigning, as every message of the leader does', () => {
+  test("resets the follower's election timer", () => {
     const n1 = holding([1, 1]);
     n1.at(499);
     n1.hear('n2', install);
@@ -130,7 +130,7 @@ describe('InstallSnapshot (paper 7, figure 13)', () => {
     expect(n1.state).toMatchObject({ role: 'follower', leader: { id: 'n2' } });
   });
 
-  test('discards the whole log where it holds nothing of the snapshot\u2019s end', () => {
+  test("discards the entire log if the log lacks the snapshot's last entry", () => {
     for (const terms of [
       [1, 1],
       [1, 1, 1, 1, 1],
@@ -142,13 +142,13 @@ describe('InstallSnapshot (paper 7, figure 13)', () => {
     }
   });
 
-  test('retains the entries that follow it where the log holds its last entry', () => {
+  test("retains the later entries if the log contains the snapshot's last entry", () => {
     const n1 = installs(holding([1, 1, 2, 2, 2, 2, 2]));
     expect(n1.state.log).toMatchObject({ floorIndex: 5, floorTerm: 2, lastIndex: 7 });
     expect(n1.core.termAt(7)).toBe(2);
   });
 
-  test('keeps whoever still restores it from leading, if another can', () => {
+  test('makes a follower ignore TimeoutNow and delay its campaign until the snapshot is restored', () => {
     const n1 = installs(holding([1, 1]));
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = n1.state.options;
     const { term } = n1.state.hardState;
@@ -160,12 +160,12 @@ describe('InstallSnapshot (paper 7, figure 13)', () => {
     expect(n1.state.role).toBe('candidate');
   });
 
-  test('brings the configuration, and resets the state machine', () => {
+  test("installs the snapshot's configuration and resets the state machine", () => {
     const other = { ...snapshot, configuration: { ...votersOf('n1', 'n2'), id: '4.2' } };
     const n1 = holding([1, 1]);
     n1.hear('n2', { ...install, snapshot: other });
     const chunk = n1.chunks.at(-1);
-    if (chunk === undefined) throw new Error('nothing is received');
+    if (chunk === undefined) throw new Error('no snapshot is being received');
     n1.core.snapshotWritten(n1.now, chunk.transferId, chunk.snapshot.size);
     n1.core.snapshotStored(n1.now, chunk.transferId);
     n1.drain();

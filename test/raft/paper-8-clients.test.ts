@@ -2,17 +2,16 @@ import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../src/raft/message.ts';
 import { led } from './led-cluster.ts';
 
-/** n1 leads n1, n2 and n3, and has committed an entry of its term. */
 const notAppends = ({ message }: Envelope): boolean => !message.kind.startsWith('Append');
 
 describe('client interaction (paper 8)', () => {
-  test('clients of Raft send all of their requests to the leader: nobody else takes a proposal', () => {
+  test('only the leader accepts proposals, and a follower knows which replica that is', () => {
     const cluster = led();
     expect(cluster.propose('n2', 'x')).toEqual({ accepted: false, reason: 'not-leader' });
     expect(cluster.core('n2').state.leader?.id).toBe('n1');
   });
 
-  test('a command that is retried is another entry: a client may execute a command multiple times', () => {
+  test('a retried command becomes a second entry, so it can be executed twice', () => {
     const cluster = led();
     cluster.propose('n1', 'x');
     cluster.settle();
@@ -25,7 +24,7 @@ describe('client interaction (paper 8)', () => {
     expect(commands).toHaveLength(2);
   });
 
-  test('each leader commits a blank no-op entry into the log at the start of its term', () => {
+  test('each leader commits a no-op entry at the start of its term', () => {
     const cluster = led();
     expect(cluster.replica('n1').applied.map(({ kind, term }) => `${kind} ${term}`)).toEqual([
       'configuration 1',
@@ -33,17 +32,17 @@ describe('client interaction (paper 8)', () => {
     ]);
   });
 
-  test('at the start of its term, it may not know which those are: no read before that entry is committed', () => {
+  test('a new leader grants no read until its no-op is committed', () => {
     const cluster = led();
     cluster.propose('n1', 'x');
     cluster.settle(({ to }) => to.id !== 'n3');
     cluster.crash('n1');
     cluster.now += 1000;
-    // x is committed, and n2 holds it without knowing that.
+    // x is committed. n2 has the entry, but does not know that it is committed.
     cluster.elect('n2', notAppends);
     expect(cluster.core('n2').state.commitIndex).toBe(2);
     const readId = cluster.read('n2');
-    // Heartbeats are answered, so it leads without any doubt.
+    // A quorum acknowledges the heartbeats, so the leadership of n2 is confirmed.
     for (let round = 0; round < 4; round += 1) cluster.run(100, notAppends);
     expect(cluster.core('n2').state.quorumConfirmedAt).not.toBe(null);
     expect(cluster.grantedAt('n2', readId)).toBe(null);
@@ -51,7 +50,7 @@ describe('client interaction (paper 8)', () => {
     expect(cluster.grantedAt('n2', readId)).toBe(4);
   });
 
-  test('a leader must check whether it has been deposed: it exchanges heartbeats with a majority before it answers', () => {
+  test('a leader exchanges heartbeats with a majority before it grants a read', () => {
     const cluster = led();
     const readId = cluster.read('n1');
     expect(cluster.grantedAt('n1', readId)).toBe(null);
@@ -60,7 +59,7 @@ describe('client interaction (paper 8)', () => {
     expect(cluster.grantedAt('n1', readId)).toBe(2);
   });
 
-  test('one that was deposed finds out instead of answering', () => {
+  test('a deposed leader steps down instead of granting a read at a stale index', () => {
     const cluster = led();
     cluster.pause('n1');
     cluster.now += 1000;
@@ -74,7 +73,7 @@ describe('client interaction (paper 8)', () => {
     expect(cluster.grantedAt('n1', readId)).toBe(4);
   });
 
-  test('reading writes nothing: neither an entry nor a byte on any disk', () => {
+  test('reads write nothing to any disk', () => {
     const cluster = led();
     const before = cluster.replicas.map(({ disk }) => structuredClone(disk));
     for (const id of ['n1', 'n2', 'n3']) cluster.read(id, { count: 10 });

@@ -3,7 +3,7 @@ import { Cluster } from './cluster.ts';
 import { led, without } from './led-cluster.ts';
 
 describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () => {
-  test('entries leave for the followers before they are durable on the leader', () => {
+  test('entries are sent to the followers before they are durable on the leader', () => {
     const cluster = led();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
@@ -11,7 +11,7 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
     expect(cluster.underWay('AppendEntries')).toHaveLength(2);
   });
 
-  test('a majority of followers commits what the leader has not written yet', () => {
+  test('a majority of followers can commit an entry that the leader has not written yet', () => {
     const cluster = led();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
@@ -21,7 +21,7 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
     expect(cluster.replica('n1').applied).toHaveLength(3);
   });
 
-  test('with one follower the leader counts itself only once its own disk is done', () => {
+  test("with only one reachable follower, an entry commits once the leader's own write completes", () => {
     const cluster = led();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
@@ -31,7 +31,7 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
     expect(cluster.core('n1').state.commitIndex).toBe(3);
   });
 
-  test('a leader that crashes before its write is done has lost nothing that was committed', () => {
+  test('a committed entry survives when the leader crashes before its own write completes', () => {
     const cluster = led();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
@@ -51,7 +51,7 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
     ]);
   });
 
-  test('a vote for itself is not counted that way: it is durable first (5.2)', () => {
+  test('a candidate, in contrast, persists its own vote before it requests votes (5.2)', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.fire('n1');
@@ -64,7 +64,7 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
 });
 
 describe('batching and pipelining (dissertation 10.2.2)', () => {
-  test('what is proposed between two drains is one message to each follower, and one write', () => {
+  test('proposals made between two drains share one message per follower and one write', () => {
     const cluster = led();
     const target = cluster.replica('n1');
     target.disk.persistsAtOnce = false;
@@ -76,7 +76,7 @@ describe('batching and pipelining (dissertation 10.2.2)', () => {
     expect(target.disk.pending.map(({ entries }) => entries.length)).toEqual([50]);
   });
 
-  test('a batch is bounded by bytes, and what does not fit follows at once', () => {
+  test('a batch is limited in bytes, and the remaining entries follow at once', () => {
     const cluster = led({ messageBytesMax: 100, inflightBytesMax: 10_000 });
     cluster.propose('n1', ...Array.from({ length: 20 }, () => 'twenty bytes of text'));
     const appends = cluster.underWay('AppendEntries', 'n2');
@@ -84,7 +84,7 @@ describe('batching and pipelining (dissertation 10.2.2)', () => {
     expect(appends.flatMap(({ entries }) => entries)).toHaveLength(20);
   });
 
-  test('pipelining: the next batch does not wait for the answer to the last', () => {
+  test('the leader sends the next batch without waiting for the previous response', () => {
     const cluster = led();
     for (const text of ['x', 'y', 'z']) cluster.propose('n1', text);
     expect(cluster.underWay('AppendEntries', 'n2').map(({ prevLogIndex }) => prevLogIndex)).toEqual([
@@ -92,7 +92,7 @@ describe('batching and pipelining (dissertation 10.2.2)', () => {
     ]);
   });
 
-  test('the answer to the last of a pipeline stands for all before it', () => {
+  test('the response to the last pipelined batch acknowledges all earlier ones', () => {
     const cluster = led();
     for (const text of ['x', 'y', 'z']) cluster.propose('n1', text);
     cluster.settle(({ from, to, message }) => {
@@ -104,7 +104,7 @@ describe('batching and pipelining (dissertation 10.2.2)', () => {
     expect(cluster.core('n1').state.commitIndex).toBe(5);
   });
 
-  test('a message that overtakes another is refused, and the pipeline goes back and starts again (5.3)', () => {
+  test('the pipeline recovers when its messages arrive out of order (5.3)', () => {
     const cluster = led();
     for (const text of ['x', 'y', 'z']) cluster.propose('n1', text);
     cluster.network.reverse();
@@ -113,7 +113,7 @@ describe('batching and pipelining (dissertation 10.2.2)', () => {
     expect(cluster.replicas.map(({ applied }) => applied.length)).toEqual([5, 5, 5]);
   });
 
-  test('no reordering, repetition or loss in a pipeline makes two logs differ', () => {
+  test('reordered, duplicated and lost messages in a pipeline never make two logs differ', () => {
     for (let seed = 1; seed <= 10; seed += 1) {
       const cluster = new Cluster(['n1', 'n2', 'n3'], { seed, options: { inflightMessagesMax: 3 } });
       cluster.elect('n1');

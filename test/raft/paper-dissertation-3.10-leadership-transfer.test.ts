@@ -13,7 +13,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.core('n1').state.log.lastIndex).toBe(2);
   });
 
-  test('2. it brings the log of the target up to its own before it sends the TimeoutNow', () => {
+  test("2. the leader brings the target's log up to date before it sends TimeoutNow", () => {
     const cluster = led();
     cluster.run(200, without('n2'));
     cluster.propose('n1', 'x', 'y');
@@ -25,7 +25,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.replica('n2').applied).toHaveLength(5);
   });
 
-  test('a log that is as long in memory is not enough: it has to be durable', () => {
+  test("the leader sends TimeoutNow only once the target's log is durable", () => {
     const cluster = led();
     cluster.replica('n2').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
@@ -40,7 +40,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('3. the target starts a new election, without asking first, and the next term begins at once', () => {
+  test('3. the target starts an election immediately, without pre-votes', () => {
     const cluster = led();
     const { now } = cluster;
     cluster.transfer('n1', 'n2');
@@ -52,7 +52,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.replica('n1').events.at(-1)).toMatchObject({ kind: 'leader-changed' });
   });
 
-  test('it has a special flag: whoever heard a leader just now votes for this one, and for no other', () => {
+  test('a follower in contact with a leader grants a vote only if the request has the leadershipTransfer flag', () => {
     const n1 = new Single({ options: { clockGapMs: 1_000_000 } });
     n1.now = 700;
     n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).said();
@@ -63,7 +63,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
   });
 
-  test('the flag waives promises, and nothing else: not the log (5.4.1), not the one vote of a term (5.2)', () => {
+  test('the leadershipTransfer flag bypasses neither the log check (5.4.1) nor the one vote per term (5.2)', () => {
     const n1 = new Single({ hardState: { term: 1, votedFor: null } });
     n1.now = 700;
     const ask = { kind: 'RequestVote', term: 2, leadershipTransfer: true } as const;
@@ -73,7 +73,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(n1.said().map((message) => 'granted' in message && message.granted)).toEqual([false, true, false]);
   });
 
-  test('a campaign that failed is followed by one without the flag', () => {
+  test("if the target's campaign fails, its next campaign has no leadershipTransfer flag", () => {
     const cluster = led({ preVote: false });
     cluster.transfer('n1', 'n2');
     cluster.settle(({ message }) => message.kind === 'TimeoutNow');
@@ -85,7 +85,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     ]);
   });
 
-  test('if the target fails the prior leader must abort the transfer after about an election timeout', () => {
+  test('if the target is down, the leader aborts the transfer after about an election timeout', () => {
     const cluster = led();
     cluster.crash('n2');
     cluster.transfer('n1', 'n2');
@@ -98,7 +98,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     );
   });
 
-  test('if the transfer was mistakenly aborted, at worst there is one more election', () => {
+  test('a TimeoutNow that arrives after the transfer was aborted causes at most one more election', () => {
     const cluster = led();
     cluster.transfer('n1', 'n2');
     const [late] = cluster.network.splice(0);
@@ -114,7 +114,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.replica('n2').applied.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
   });
 
-  test('a TimeoutNow that is lost is repeated with the heartbeats', () => {
+  test('a lost TimeoutNow is resent with the next heartbeat', () => {
     const cluster = led();
     cluster.transfer('n1', 'n2');
     cluster.network = [];
@@ -122,7 +122,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('one that comes twice is of an old term the second time', () => {
+  test('a duplicate TimeoutNow is dropped because its term is stale', () => {
     const cluster = led();
     cluster.transfer('n1', 'n2');
     const [timeoutNow] = cluster.network;
@@ -135,7 +135,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     ]);
   });
 
-  test('whoever stands still, or may not campaign, does not', () => {
+  test('a target with a stalled disk ignores TimeoutNow', () => {
     const cluster = led();
     cluster.stall('n2', 'storage');
     cluster.transfer('n1', 'n2');
@@ -144,20 +144,20 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
   });
 
-  test('where nobody is named it goes to the longest log of those heard lately', () => {
+  test('without a named target, the leader picks the recently reachable voter with the longest log', () => {
     const cluster = led({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
     cluster.propose('n1', 'x');
     cluster.settle(without('n2', 'n3', 'n4'));
     expect(cluster.transfer('n1')).toMatchObject({ accepted: true, to: 'n5' });
     cluster.network = [];
-    // n5 has the longest log still, and is not heard any more.
+    // n5 still has the longest log, but is now unreachable.
     const appends = ({ message }: Envelope): boolean => message.kind.startsWith('Append');
     const isHeard = without('n5');
     cluster.run(1000, (envelope) => isHeard(envelope) && !appends(envelope));
     expect(cluster.transfer('n1')).toMatchObject({ accepted: true, to: 'n2' });
   });
 
-  test('a leader that nobody has answered yet hands over to one that voted for it', () => {
+  test('a new leader without any heartbeat response yet transfers to a peer that voted for it', () => {
     const cluster = led();
     cluster.crash('n3');
     cluster.transfer('n1', 'n2');
@@ -167,7 +167,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.transfer('n2')).toMatchObject({ accepted: true, to: 'n1' });
   });
 
-  test('the target knows that it is a voter: it holds the configuration that says so (ZOO M6)', () => {
+  test('a newly added voter can be the target, because it has the configuration that lists it (ZOO M6)', () => {
     const cluster = new ChangingCluster('abcd', 'd');
     cluster.elect('a');
     cluster.run(300);
@@ -179,7 +179,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['d']);
   });
 
-  test('a change of the membership in the same moment waits, and costs the target nothing', () => {
+  test('a concurrent membership change is paused, so the target still wins', () => {
     for (let delivered = 0; delivered < 25; delivered += 1) {
       const cluster = new ChangingCluster('abc', 'd');
       cluster.elect('a');
@@ -190,7 +190,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
         if (next !== undefined) cluster.deliver(next);
       }
       cluster.transfer('a', 'b');
-      // The others hear at once of whatever is appended now, and the target does not.
+      // The other followers would receive any entry appended now, but the target would not.
       cluster.settle(without('b'));
       cluster.run(200);
       const leaders = cluster.leaders.map(({ id, core }) => `${id} in ${core?.state.hardState.term}`);
@@ -198,7 +198,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     }
   });
 
-  test('what changes while the target campaigns is refused, and may be tried again', () => {
+  test('a membership change is refused during a transfer, and accepted once the transfer times out', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(300);
@@ -216,11 +216,11 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(remove().accepted).toBe(true);
   });
 
-  test('transfers one after the other never leave two leaders of one term, nor lose an entry', () => {
+  test('repeated transfers always leave exactly one leader and lose no entry', () => {
     const cluster = led({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
     for (let time = 0; time < 30; time += 1) {
       const [leader] = cluster.leaders;
-      if (leader === undefined) throw new Error('nobody leads');
+      if (leader === undefined) throw new Error('the cluster has no leader');
       cluster.propose(leader.id, `${time}`);
       cluster.transfer(leader.id, `n${((time * 3) % 5) + 1}`);
       cluster.run(120);

@@ -20,7 +20,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
     expect(n1.state.configurations.at(-1)?.configuration.id).toBe('2.3');
   });
 
-  test('it falls back to the one before when the entry is removed from the log', () => {
+  test('a server returns to the previous configuration when the configuration entry is truncated', () => {
     const n1 = new Single({ entries: [configurationEntry(votersOf('n1', 'n2', 'n3'))] });
     const configuration = { ...votersOf('n1', 'n2'), id: '2.3' };
     n1.hear('n2', {
@@ -57,7 +57,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
     expect(n1.said().at(-1)).toMatchObject({ kind: 'AppendEntriesResponse', accepted: true, matchIndex: 2 });
   });
 
-  test('a server votes for a candidate that its configuration does not list, if its log is good enough', () => {
+  test("a server votes for a candidate that its configuration does not list, if the candidate's log is up to date", () => {
     for (const [lastLogIndex, granted] of [
       [1, false],
       [2, true],
@@ -77,7 +77,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
     }
   });
 
-  test('who counts, checks: the answers of servers that the own configuration does not list are nothing', () => {
+  test('a leader ignores acknowledgements from servers that its configuration does not list', () => {
     const n1 = new Single().lead();
     n1.core.propose(n1.now, [{ kind: 'noop' }]);
     n1.drain().persistAll();
@@ -95,7 +95,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
     expect(n1.state.commitIndex).toBe(3);
   });
 
-  test('the next change has to wait until the last one is committed', () => {
+  test('a change is refused until the previous one is committed', () => {
     const cluster = new ChangingCluster('abc', 'de');
     cluster.elect('a');
     cluster.run(200);
@@ -108,7 +108,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
     expect(cluster.change('a', next)).toMatchObject({ accepted: true });
   });
 
-  test('no change before an entry of the own term is committed (Ongaro, raft-dev 2015)', () => {
+  test('a leader refuses changes until an entry from its own term is committed (Ongaro, raft-dev 2015)', () => {
     const cluster = new ChangingCluster('abcd', 'e');
     cluster.elect('a', ({ message }) => message.kind !== 'AppendEntries');
     const change = { add: [memberOf('e')] };
@@ -118,7 +118,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
     expect(cluster.change('a', change)).toMatchObject({ accepted: true });
   });
 
-  test('a leader that lost its office does not go on with a change, and its successor begins afresh', () => {
+  test('a deposed leader abandons its change, and the change can be started again on the new leader', () => {
     const cluster = new ChangingCluster('abc', 'd');
     cluster.elect('a');
     cluster.run(200);

@@ -3,7 +3,7 @@ import type { Envelope } from '../../src/raft/message.ts';
 import { ChangingCluster } from './changing-cluster.ts';
 import { memberOf } from './sample-log.ts';
 
-/** d is being added to a, b, c, and is reached when the test says so. */
+/** Returns a cluster of a, b and c that has started to add d. No message has reached d yet. */
 function adding(options = {}): ChangingCluster {
   const cluster = new ChangingCluster('abc', 'd', options);
   cluster.elect('a');
@@ -14,11 +14,11 @@ function adding(options = {}): ChangingCluster {
 }
 
 const withoutD = ({ from, to }: Envelope): boolean => from.id !== 'd' && to.id !== 'd';
-/** Heartbeats reach d, entries do not. */
+/** A message filter that lets only heartbeats reach d. */
 const withoutEntries = ({ to, message }: Envelope): boolean => to.id !== 'd' || message.kind === 'Heartbeat';
 
 describe('catching up new servers (dissertation 4.2.1)', () => {
-  test('a new server is a learner at first, and the cluster commits without it', () => {
+  test('a new server starts as a learner, and the cluster commits without it', () => {
     const cluster = adding();
     cluster.propose('a', 'x');
     cluster.run(300, withoutD);
@@ -26,7 +26,7 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     expect(cluster.committedBy('a')).toBe(cluster.core('a').state.log.lastIndex);
   });
 
-  test('a server that is far behind begins to count only once it has the log', () => {
+  test('a new server becomes a voter only once it has caught up', () => {
     const cluster = adding();
     cluster.runUntil(() => cluster.membersAt('a') !== 'abc||d');
     const { log } = cluster.core('d').state;
@@ -34,10 +34,10 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     expect(log.lastIndex).toBeGreaterThanOrEqual(cluster.core('a').state.log.lastIndex - 1);
   });
 
-  test('a round that takes longer than an election timeout is followed by another', () => {
+  test('a catch-up round that takes longer than an election timeout is followed by another', () => {
     const cluster = adding();
     cluster.run(600, withoutD);
-    // The first round ends too late; meanwhile more came.
+    // The first round takes too long, and the log grows in the meantime.
     cluster.propose('a', 'x');
     const arrived: string[] = [];
     cluster.onStep = () => {
@@ -48,7 +48,7 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     expect([...new Set(arrived)]).toEqual(['22 false', '24 true']);
   });
 
-  test('a round that is quick enough is the last', () => {
+  test('a catch-up round shorter than an election timeout is the last one', () => {
     const cluster = adding();
     cluster.run(400, withoutD);
     const rounds = new Set<number>();
@@ -60,7 +60,7 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     expect([...rounds]).toEqual([22]);
   });
 
-  test('a server that makes no progress is given up, and the change is aborted', () => {
+  test('the change is aborted if the new server makes no progress', () => {
     const cluster = adding({ catchUpTimeoutMs: 5000 });
     cluster.run(4990, withoutEntries);
     expect(cluster.outcome('a')).toBeUndefined();
@@ -70,7 +70,7 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     expect(cluster.eventsOf('a', 'membership-ended').at(-1)?.reason).toBe('d got no further for 5000 ms');
   });
 
-  test('one that makes slow progress is not given up', () => {
+  test('the change is not aborted if the new server makes slow progress', () => {
     const cluster = adding({ catchUpTimeoutMs: 5000, messageBytesMax: 1 });
     // One entry arrives every three seconds.
     let appends = 0;
@@ -87,7 +87,7 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     expect(cluster.outcome('a')).toBe('completed');
   });
 
-  test('where an empty log begins is found at once, however long the leader\u2019s is', () => {
+  test('the leader finds the start of an empty log after a single rejection', () => {
     const cluster = adding();
     let probes = 0;
     cluster.onSend = (_replica, { message }) => {

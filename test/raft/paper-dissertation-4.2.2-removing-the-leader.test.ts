@@ -1,7 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { ChangingCluster } from './changing-cluster.ts';
 
-/** a leads a, b, c and removes itself; nothing was delivered yet. */
+/**
+ * Returns a cluster of a, b and c in which leader a has proposed its own removal. No message is delivered
+ * yet.
+ */
 function removing(): ChangingCluster {
   const cluster = new ChangingCluster('abc');
   cluster.elect('a');
@@ -10,7 +13,9 @@ function removing(): ChangingCluster {
   return cluster;
 }
 
-/** Delivers until a has appended the new configuration, entry 4, which nobody else acknowledged. */
+/**
+ * Runs the removal until a has appended the new configuration (entry 4), which no follower has acknowledged.
+ */
 function inNewConfiguration(): ChangingCluster {
   const cluster = removing();
   cluster.settle(({ message }) => !('matchIndex' in message) || message.matchIndex < 4);
@@ -19,14 +24,14 @@ function inNewConfiguration(): ChangingCluster {
 }
 
 describe('removing the current leader (dissertation 4.2.2)', () => {
-  test('a leader manages a cluster that does not include itself: it goes on replicating', () => {
+  test('the leader keeps replicating under an uncommitted configuration that excludes it', () => {
     const cluster = inNewConfiguration();
     expect(cluster.propose('a', 'x')).toMatchObject({ accepted: true });
     cluster.settle(({ message }) => message.kind === 'AppendEntries');
     expect(cluster.core('b').state.log.lastIndex).toBe(5);
   });
 
-  test('it does not count itself in majorities of the new configuration', () => {
+  test('the leader does not count itself in majorities of the new configuration', () => {
     const cluster = inNewConfiguration();
     const accepted = { kind: 'AppendEntriesResponse', accepted: true, term: 2, verifiedIndex: 4 } as const;
     const answer = (id: string) => {
@@ -36,17 +41,17 @@ describe('removing the current leader (dissertation 4.2.2)', () => {
       cluster.deliver({ clusterId, group, from: self, to, message: { ...accepted, matchIndex: 4 } });
     };
     answer('b');
-    // a and b hold entry 4, which is one of two.
+    // a and b have entry 4, but only b counts, and one of two voters is not a majority.
     expect(cluster.committedBy('a')).toBe(3);
     answer('c');
     expect(cluster.committedBy('a')).toBe(4);
   });
 
-  test('it steps down once the new configuration is committed, and says so at once', () => {
+  test('the leader steps down once the new configuration is committed, and notifies its followers', () => {
     const cluster = removing();
     cluster.settle();
     expect(cluster.core('a').state).toMatchObject({ role: 'follower', removed: true, commitIndex: 4 });
-    // The last heartbeats told the others, so that they need not find out by themselves.
+    // The leader's final heartbeats carried the new commit index to the followers.
     expect(cluster.committedBy('b')).toBe(4);
     expect(cluster.committedBy('c')).toBe(4);
     expect(cluster.core('a').propose(cluster.now, [{ kind: 'noop' }])).toMatchObject({
@@ -54,15 +59,15 @@ describe('removing the current leader (dissertation 4.2.2)', () => {
     });
   });
 
-  test('it never campaigns again, and one of the others takes over', () => {
+  test('the removed leader never campaigns again, and another server takes over', () => {
     const cluster = removing();
     cluster.run(5000);
     expect(cluster.core('a').deadline).toBeNull();
     expect(cluster.leaders.map(({ id }) => 'bc'.includes(id))).toEqual([true]);
   });
 
-  test('until then it may be the only one that can be elected (figure 4.6)', () => {
-    // a and b; a removes itself, and crashes when it has appended C_new, which has not left it.
+  test('before C_new is committed, the removed leader may be the only electable server (figure 4.6)', () => {
+    // In a cluster of a and b, a removes itself and crashes after appending C_new but before replicating it.
     const cluster = new ChangingCluster('ab');
     cluster.elect('a');
     cluster.run(200);
@@ -72,7 +77,7 @@ describe('removing the current leader (dissertation 4.2.2)', () => {
     expect(cluster.membersAt('b')).toBe('b|ab|');
     cluster.crash('a');
     cluster.run(5000);
-    // b is joint and needs a, whose log is longer, so it cannot be elected.
+    // b is in the joint configuration and needs the vote of a, whose log is longer, so b cannot be elected.
     expect(cluster.leaders).toEqual([]);
     cluster.start('a');
     cluster.run(10_000);

@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { among, ChangingCluster } from './changing-cluster.ts';
 
-/** d was removed from a, b, c, d while it was cut off, and does not know; a leads. */
+/**
+ * Returns a cluster led by a from which d was removed during a partition, so d does not know of its removal.
+ */
 function removed(options = {}): ChangingCluster {
   const cluster = new ChangingCluster('abcd', '', options);
   cluster.elect('a');
@@ -19,7 +21,7 @@ function stateOf(cluster: ChangingCluster): unknown {
 }
 
 describe('disruptive servers (dissertation 4.2.3)', () => {
-  test('without PreVote and CheckQuorum a removed server deposes the leader again and again', () => {
+  test('without PreVote and CheckQuorum, a removed server deposes the leader repeatedly', () => {
     const cluster = removed({ preVote: false, checkQuorum: false });
     cluster.run(20_000);
     const term = Math.max(...[...'abc'].map((id) => cluster.core(id).state.hardState.term));
@@ -30,14 +32,14 @@ describe('disruptive servers (dissertation 4.2.3)', () => {
     ['both', {}],
     ['PreVote alone', { checkQuorum: false }],
     ['CheckQuorum alone', { preVote: false }],
-  ])('with %s it deposes nobody', (_which, options) => {
+  ])('with %s, a removed server does not depose the leader', (_which, options) => {
     const cluster = removed(options);
     cluster.run(20_000);
     expect(stateOf(cluster)).toEqual({ role: 'leader', term: 2 });
   });
 
-  test('not even while its log is as good as that of its electors (figure 4.7)', () => {
-    // a has appended the joint configuration and nobody has it yet: b and c would vote for d by their logs.
+  test('a server being removed does not depose the leader even while its log is up to date (figure 4.7)', () => {
+    // Only a has the joint configuration, so b and c would vote for d if they compared only the logs.
     const cluster = new ChangingCluster('abcd');
     cluster.elect('a');
     cluster.run(200);
@@ -51,7 +53,7 @@ describe('disruptive servers (dissertation 4.2.3)', () => {
     expect(stateOf(cluster)).toEqual({ role: 'leader', term: 2 });
   });
 
-  test('who hears a leader takes over no term; who hears none for an election timeout does', () => {
+  test("a follower adopts a candidate's term only after an election timeout without contact from its leader", () => {
     const cluster = removed({ preVote: false });
     cluster.run(3000);
     const { term } = cluster.core('d').state.hardState;
@@ -64,7 +66,7 @@ describe('disruptive servers (dissertation 4.2.3)', () => {
     expect(cluster.core('b').state.hardState).toEqual({ term: term + 1, votedFor: null });
   });
 
-  test('a removed server wins no election, since nobody but itself lists it', () => {
+  test('a removed server with an outdated log never wins an election', () => {
     const cluster = removed();
     cluster.crash('a');
     cluster.run(20_000);

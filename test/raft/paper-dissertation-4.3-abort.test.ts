@@ -9,17 +9,18 @@ import { Cluster } from './cluster.ts';
 import { memberOf } from './sample-log.ts';
 
 /*
- * Dissertation 4.3: what follows a joint configuration takes both majorities, in the term of whoever appends
- * it. c leads term 2 and is cut off with the C_new = {c, d, e} that it appended last; a finds the joint one.
+ * Dissertation 4.3: the configuration that follows a joint one needs both majorities, in the term of the
+ * leader that appends it. Below, c led term 2 and was partitioned away right after it appended C_new = {c, d,
+ * e}. The next leader, a, has only the joint configuration.
  *
  *     a  ... joint    noop 3  C_old 3       elected in term 3 by a, b and d, e
  *     b  ... joint    noop 3  C_old 3
- *     c  ... joint    C_new 2               counts c, d, e alone
- *     d  ... joint                          heard nothing of term 3 but the question for its vote
+ *     c  ... joint    C_new 2               counts only c, d, e
+ *     d  ... joint                          received only the RequestVote of term 3
  *     e  ... joint
  *
- * Were C_old committed by a and b now, c could still win d in term 4, with the longer log, and overwrite it.
- * Once the no-op of term 3 is on a majority of c, d, e as well, c cannot win any more.
+ * If a and b committed C_old now, c could still win the vote of d in term 4 with its longer log, and
+ * overwrite C_old. Once the no-op of term 3 is also on a majority of c, d, e, c can no longer win.
  */
 
 const isNew = ({ voters, outgoing }: Configuration): boolean =>
@@ -46,9 +47,9 @@ class Story extends Cluster {
   }
 }
 
-/** As drawn, but for what a appends after its no-op. */
+/** Builds the cluster in the diagram above, up to the point where a has appended its no-op. */
 function drawn(): Story {
-  const story = new Story([...'abcde'], { founders: [...'abc'] });
+  const story = new Story([...'abcde'], { initialVoters: [...'abc'] });
   story.elect('c');
   story.run(200);
   story
@@ -57,17 +58,17 @@ function drawn(): Story {
   story.drain(story.replica('c'));
   const isOver = () => isNew(story.configuration('c'));
   for (let turn = 0; turn < 400 && !isOver(); turn += 1) story.run(5, (envelope) => !bringsNew(envelope));
-  expect(isOver(), 'c is at its end').toBe(true);
+  expect(isOver(), 'c has appended C_new').toBe(true);
   story.elect('a', (envelope) => among('ab')(envelope) || (among('abde')(envelope) && isVoting(envelope)));
   for (const id of 'abde') expect(isJoint(story.configuration(id)), id).toBe(true);
   return story;
 }
 
-test('a successor that finds a joint configuration cannot abort it before both majorities hold an entry of its own', () => {
+test('a new leader cannot abort a joint configuration before both majorities have an entry from its term', () => {
   const story = drawn();
   expect(story.abort('a')).toMatchObject({ accepted: false, reason: 'term-not-committed' });
 
-  // What would have come of it: a and b alone decide nothing, and c may well lead again.
+  // The reason: a and b alone cannot commit anything, and c can still be elected again.
   story.settle(among('ab'));
   const committed = story.core('a').state.commitIndex;
   story.elect('c', among('cde'));

@@ -3,15 +3,15 @@ import { isJoint } from '../../src/raft/membership/configuration.ts';
 import { among, ChangingCluster, namesIn } from './changing-cluster.ts';
 import { memberOf } from './sample-log.ts';
 
-function ready(founders: string, newcomers: string): ChangingCluster {
-  const cluster = new ChangingCluster(founders, newcomers);
+function ready(initialVoters: string, newcomers: string): ChangingCluster {
+  const cluster = new ChangingCluster(initialVoters, newcomers);
   cluster.elect('a');
   cluster.run(200);
   return cluster;
 }
 
 describe('arbitrary changes by joint consensus (dissertation 4.3)', () => {
-  test('all servers are replaced by others in one change, the leader too', () => {
+  test('one change can replace all servers, including the leader', () => {
     const cluster = ready('abc', 'def');
     cluster.propose('a', 'x');
     cluster.change('a', { add: [...'def'].map(memberOf), remove: [...'abc'] });
@@ -26,7 +26,7 @@ describe('arbitrary changes by joint consensus (dissertation 4.3)', () => {
     expect(payloads.map(({ payload }) => new TextDecoder().decode(payload))).toEqual(['x']);
   });
 
-  test('a swap needs no step between: at no time are there fewer voters than before or after', () => {
+  test('replacing a server never changes the number of voters', () => {
     const cluster = ready('abc', 'd');
     const sizes: number[] = [];
     cluster.onStep = () => sizes.push(cluster.configurationOf('a').voters.length);
@@ -36,7 +36,7 @@ describe('arbitrary changes by joint consensus (dissertation 4.3)', () => {
     expect(new Set(sizes)).toEqual(new Set([3]));
   });
 
-  test('add, promote, demote and remove go into one change', () => {
+  test('one change can add, promote, demote and remove servers', () => {
     const cluster = ready('abcd', 'ef');
     cluster.change('a', { add: [{ ...memberOf('e'), role: 'learner' }] });
     cluster.run(500);
@@ -46,14 +46,14 @@ describe('arbitrary changes by joint consensus (dissertation 4.3)', () => {
     expect(cluster.membersAt('a')).toBe('adef||b');
   });
 
-  test('the cluster goes on serving clients throughout', () => {
+  test('the cluster accepts proposals in every phase of a change', () => {
     const cluster = ready('abc', 'def');
     cluster.change('a', { add: [...'de'].map(memberOf), remove: [...'bc'] });
     const phases = new Set<string>();
     for (let number = 0; cluster.outcome('a') === undefined; number += 1) {
       phases.add(cluster.membersAt('a'));
       expect(cluster.propose('a', `${number}`), cluster.membersAt('a')).toMatchObject({ accepted: true });
-      // One message at a time, so that no phase is passed over.
+      // Deliver one message at a time, so that no phase is skipped.
       const envelope = cluster.network[0];
       if (envelope === undefined) cluster.run(10);
       else cluster.deliver(envelope);
@@ -63,7 +63,7 @@ describe('arbitrary changes by joint consensus (dissertation 4.3)', () => {
     expect(cluster.committedBy('a')).toBe(cluster.core('a').state.log.lastIndex);
   });
 
-  test('C_new follows C_old,new only once that is committed, and both are entries like any other', () => {
+  test('C_new is appended only after C_old,new is committed, and both are ordinary log entries', () => {
     const cluster = ready('abc', 'd');
     cluster.change('a', { add: [{ ...memberOf('d'), role: 'learner' }] });
     cluster.run(500);
@@ -83,7 +83,7 @@ describe('arbitrary changes by joint consensus (dissertation 4.3)', () => {
     expect(at('d')).toEqual(at('a'));
   });
 
-  test('a leader that finds a committed joint configuration leaves it, whoever began it', () => {
+  test('a new leader completes a joint configuration that its predecessor started', () => {
     const cluster = ready('abc', 'd');
     cluster.change('a', { add: [{ ...memberOf('d'), role: 'learner' }] });
     cluster.run(500);
@@ -96,11 +96,11 @@ describe('arbitrary changes by joint consensus (dissertation 4.3)', () => {
     expect(isJoint(cluster.configurationOf('b'))).toBe(false);
   });
 
-  test('no joint configuration is entered while a majority of the new voters is not heard', () => {
+  test('the leader does not enter a joint configuration until a majority of the new voters is reachable', () => {
     const cluster = ready('abc', '');
     cluster.crash('b');
     cluster.run(1000);
-    // Two would be left, and one of them is gone.
+    // The change would leave two voters, and one of them is down.
     cluster.change('a', { remove: ['c'] });
     cluster.run(2000);
     expect(cluster.membersAt('a')).toBe('abc||');

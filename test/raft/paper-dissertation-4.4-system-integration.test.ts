@@ -4,7 +4,7 @@ import { memberOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
 describe('system integration (dissertation 4.4)', () => {
-  test('a cluster is founded with one server and grows from there, the configuration being in its log', () => {
+  test('a cluster can be bootstrapped with one server and grown one server at a time', () => {
     const cluster = new ChangingCluster('a', 'bcde');
     cluster.run(100);
     expect(cluster.core('a').state.role).toBe('leader');
@@ -21,14 +21,14 @@ describe('system integration (dissertation 4.4)', () => {
     expect(cluster.leaders).toHaveLength(1);
   });
 
-  test('a server that holds nothing starts no cluster: it waits until somebody adds it', () => {
+  test('a server with an empty log does not start a cluster, and waits to be added', () => {
     const cluster = new ChangingCluster('abc', 'd');
     cluster.run(60_000);
     expect(cluster.core('d').deadline).toBeNull();
     expect(cluster.core('d').state).toMatchObject({ role: 'follower', hardState: { term: 0 } });
   });
 
-  test('a failed server is replaced without a human: one change, for which the others suffice', () => {
+  test('a failed server is replaced in one change, without its participation', () => {
     const cluster = new ChangingCluster('abcde', 'f');
     cluster.elect('a');
     cluster.run(200);
@@ -39,7 +39,7 @@ describe('system integration (dissertation 4.4)', () => {
     expect(cluster.membersAt('a')).toBe('abcdf||');
   });
 
-  test('a change is refused with a reason, so that whoever asks can ask again or elsewhere', () => {
+  test('a refused change includes a reason, so that the caller can retry or go to the leader', () => {
     const n1 = new Single();
     expect(n1.core.proposeMembership(0, { remove: ['n2'] }, null)).toEqual({
       accepted: false,
@@ -49,7 +49,7 @@ describe('system integration (dissertation 4.4)', () => {
     expect(n1.state.log.lastIndex).toBe(1);
   });
 
-  test('of two operators who change the same configuration one is refused', () => {
+  test('a change that expects an outdated configuration id is refused', () => {
     const cluster = new ChangingCluster('abc', 'de');
     cluster.elect('a');
     cluster.run(200);
@@ -63,7 +63,7 @@ describe('system integration (dissertation 4.4)', () => {
     expect(cluster.change('a', { add: [memberOf('e')] }, now)).toMatchObject({ accepted: true });
   });
 
-  test('addresses and metadata are in the configuration, and change with it', () => {
+  test('addresses and metadata are stored in the configuration and updated by a change', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(200);
@@ -75,7 +75,7 @@ describe('system integration (dissertation 4.4)', () => {
       address: 'c:2',
       metadata: { zone: 'north' },
     });
-    // Nobody's vote was concerned, so it took one entry.
+    // The voters did not change, so the update needed only one entry.
     expect(cluster.core('a').state.log.lastIndex).toBe(3);
   });
 });

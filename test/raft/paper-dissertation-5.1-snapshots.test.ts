@@ -11,7 +11,7 @@ function led(count: number, newcomers = '', options = {}): ChangingCluster {
   return cluster;
 }
 
-/** Which kinds of messages brought c what it missed. */
+/** Restarts c and returns the kinds of messages that carried the data that it had missed. */
 function brought(cluster: ChangingCluster): string[] {
   const kinds = new Set<string>();
   cluster.onSend = (_replica, { to, message }) => {
@@ -24,7 +24,10 @@ function brought(cluster: ChangingCluster): string[] {
   return [...kinds].sort();
 }
 
-/** c misses the last entries of ten, and a has compacted its log but for `keep` of them. */
+/**
+ * Returns a cluster in which c is down and lacks the last three of ten commands, and leader a has compacted
+ * its log except for the last `keep` entries.
+ */
 function missing(keep: number): ChangingCluster {
   const cluster = led(7);
   cluster.crash('c');
@@ -35,7 +38,7 @@ function missing(keep: number): ChangingCluster {
 }
 
 describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
-  test('the last included index and term and the configuration are kept, the entries are not', () => {
+  test('compaction discards the entries, but keeps the last included index, term and configuration', () => {
     const cluster = led(5, 'd');
     cluster.change('a', { add: [memberOf('d')] });
     cluster.run(2000);
@@ -46,7 +49,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
     expect(cluster.core('a').state.configurations).toEqual([{ index: 10, configuration }]);
   });
 
-  test('a configuration after the snapshot stays in the log, and rolls back to that of the snapshot', () => {
+  test("a truncated configuration entry after the snapshot rolls back to the snapshot's configuration", () => {
     const cluster = led(2, 'd');
     cluster.compact('a');
     cluster.change('a', { add: [{ ...memberOf('d'), role: 'learner' }] });
@@ -60,7 +63,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
     });
   });
 
-  test('a snapshot replaces the one before it', () => {
+  test('a snapshot replaces the previous one', () => {
     const cluster = led(5);
     cluster.compact('a', 4);
     cluster.compact('a', 6);
@@ -68,7 +71,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
     expect(cluster.core('a').state.snapshot?.index).toBe(6);
   });
 
-  test('it may be of a while ago: what was applied since then stays in the log (5.1.1)', () => {
+  test('a snapshot can lag behind the applied index, and the later entries stay in the log (5.1.1)', () => {
     const cluster = led(8);
     cluster.compact('a', 4);
     expect(cluster.core('a').state.log).toMatchObject({ floorIndex: 4, lastIndex: 10 });
@@ -79,12 +82,12 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
     expect(cluster.replica('a').applied).toEqual(cluster.replica('b').applied);
   });
 
-  test('a few entries are kept, so that a slow follower needs no snapshot', () => {
+  test('retaining a few entries lets a slow follower catch up without a snapshot', () => {
     expect(brought(missing(3))).toEqual(['AppendEntries']);
     expect(brought(missing(2))).toContain('InstallSnapshot');
   });
 
-  test('a new member gets the snapshot, and what came after it', () => {
+  test('a new member receives the snapshot and the entries after it', () => {
     const cluster = led(20, 'd');
     cluster.compact('a', 15);
     cluster.change('a', { add: [memberOf('d')] });
@@ -94,7 +97,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
     expect(cluster.replica('d').applied).toEqual(cluster.replica('a').applied);
   });
 
-  test('servers compact without asking the leader, which may have no snapshot itself', () => {
+  test('followers compact independently of the leader, which may have no snapshot', () => {
     const cluster = led(6);
     cluster.compact('b');
     cluster.compact('c', 5);
@@ -103,7 +106,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
     for (const id of 'abc') expect(cluster.committedBy(id)).toBe(9);
   });
 
-  test('chunks let a follower see that its leader is alive while a large snapshot travels', () => {
+  test('a follower does not campaign during a long snapshot transfer in chunks', () => {
     const cluster = led(200, '', { snapshotChunkBytes: 64, snapshotBytesPerSecondMax: 4000 });
     cluster.crash('c');
     cluster.propose('a', 'missed');
@@ -112,13 +115,13 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
     cluster.start('c');
     cluster.run(1500);
     expect(cluster.core('c').state.receiving?.writtenOffset).toBeLessThan(size);
-    // Several election timeouts pass meanwhile.
+    // The transfer lasts several election timeouts.
     cluster.run((size * 1000) / 4000);
     expect(cluster.replica('c').applied).toEqual(cluster.replica('a').applied);
     expect(cluster.core('a').state).toMatchObject({ role: 'leader', hardState: { term: 2 } });
   });
 
-  test('a snapshot that travels is not begun anew for every one that is taken', () => {
+  test('a snapshot transfer is not restarted when the leader takes newer snapshots', () => {
     const cluster = led(50, '', { snapshotChunkBytes: 64, snapshotBytesPerSecondMax: 4000 });
     cluster.crash('c');
     cluster.propose('a', 'missed');

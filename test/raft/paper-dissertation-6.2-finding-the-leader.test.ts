@@ -5,7 +5,7 @@ import { led } from './led-cluster.ts';
 
 const ids = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
-/** Messages between these pass, and among all others. */
+/** Returns a message filter that partitions these replicas from all others. */
 const apart =
   (...side: string[]) =>
   ({ from, to }: Envelope): boolean =>
@@ -15,7 +15,7 @@ const leaderKnownTo = (cluster: Cluster, id: string): string | null =>
   cluster.core(id).state.leader?.id ?? null;
 
 describe('routing requests to the leader (dissertation 6.2)', () => {
-  test('whoever does not lead refuses, and knows who does', () => {
+  test('a follower refuses proposals and knows the leader', () => {
     const cluster = led({}, ids);
     for (const id of ids.slice(1)) {
       expect(cluster.propose(id, 'x')).toEqual({ accepted: false, reason: 'not-leader' });
@@ -23,7 +23,7 @@ describe('routing requests to the leader (dissertation 6.2)', () => {
     }
   });
 
-  test('leaders: one that no quorum answers steps down, so its clients look for another', () => {
+  test('a leader without a quorum steps down, so that its clients can look for another', () => {
     const cluster = led({}, ids);
     cluster.run(499, apart('n1', 'n2'));
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
@@ -32,13 +32,13 @@ describe('routing requests to the leader (dissertation 6.2)', () => {
     expect(leaderKnownTo(cluster, 'n1')).toBe(null);
   });
 
-  test('one that is answered by a quorum, itself among it, goes on for as long as that is so', () => {
+  test('a leader stays in place as long as it and its reachable followers form a quorum', () => {
     const cluster = led({}, ids);
     cluster.run(20_000, apart('n1', 'n2', 'n3'));
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
   });
 
-  test('it has stepped down before another leads, whoever campaigns first (ZOO L5)', () => {
+  test('an isolated leader steps down before another is elected, whichever replica campaigns first (ZOO L5)', () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const cluster = new Cluster(ids, { seed });
       cluster.elect('n1');
@@ -53,14 +53,14 @@ describe('routing requests to the leader (dissertation 6.2)', () => {
     }
   });
 
-  test('followers: one that does not hear its leader sends nobody there any more', () => {
+  test('a follower stops reporting a leader with which it has lost contact', () => {
     const cluster = led({}, ids);
     cluster.crash('n1');
     cluster.run(1000, apart('n2'));
     expect(leaderKnownTo(cluster, 'n2')).toBe(null);
   });
 
-  test('not even one that may not campaign, since its disk hangs', () => {
+  test('a follower stops reporting a lost leader even if its stalled disk prevents it from campaigning', () => {
     const cluster = led({}, ids);
     cluster.stall('n2', 'storage');
     cluster.crash('n1');
@@ -69,7 +69,7 @@ describe('routing requests to the leader (dissertation 6.2)', () => {
     expect(leaderKnownTo(cluster, 'n2')).toBe(null);
   });
 
-  test('a term that began forgets the leader of the one before', () => {
+  test('a replica clears its known leader when a new term begins', () => {
     const cluster = led({}, ids);
     cluster.transfer('n1', 'n2');
     cluster.settle(({ message }) => message.kind !== 'VoteResponse');

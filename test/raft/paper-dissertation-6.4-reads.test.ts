@@ -11,7 +11,7 @@ const between =
     side.includes(from.id) && side.includes(to.id);
 
 describe('read-only queries without the log (dissertation 6.4)', () => {
-  test('1. no entry of its term is committed: the leader waits for that', () => {
+  test('1. the leader waits until an entry from its term is committed', () => {
     const cluster = new Cluster(ids);
     cluster.elect('n1', ({ message }) => message.kind.includes('Vote'));
     const readId = cluster.read('n1');
@@ -21,7 +21,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.grantedAt('n1', readId)).toBe(2);
   });
 
-  test('2. the commit index that is read holds everything acknowledged before the query came', () => {
+  test('2. the read index covers every write acknowledged before the read', () => {
     const cluster = led({}, ids);
     for (let index = 3; index < 12; index += 1) {
       cluster.propose('n1', 'x');
@@ -33,16 +33,16 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
   });
 
   test.each([
-    ['two answers make three of five', ['n1', 'n2', 'n3'], 2],
-    ['one answer does not', ['n1', 'n2'], null],
-  ])('3. a round of heartbeats is answered by a majority: %s', (_which, side, granted) => {
+    ['two responses make a majority of five', ['n1', 'n2', 'n3'], 2],
+    ['one response is not enough', ['n1', 'n2'], null],
+  ])('3. a majority must acknowledge a heartbeat round: %s', (_which, side, granted) => {
     const cluster = led({}, ids);
     const readId = cluster.read('n1');
     cluster.settle(between(...side));
     expect(cluster.grantedAt('n1', readId)).toBe(granted);
   });
 
-  test('an even cluster needs more than its half (ZOO R8)', () => {
+  test('half of an even-sized cluster cannot confirm a read (ZOO R8)', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3', 'n4']);
     cluster.elect('n1');
     cluster.run(300);
@@ -51,7 +51,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.grantedAt('n1', readId)).toBe(null);
   });
 
-  test('the answer of one that counts for nothing proves nothing: a learner is no majority', () => {
+  test("a learner's heartbeat response does not help confirm a read", () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     const { configurations } = cluster.core('n1').state;
     expect(configurations.at(-1)?.configuration.voters).toHaveLength(3);
@@ -68,7 +68,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.grantedAt('n1', readId)).not.toBe(null);
   });
 
-  test('4. whoever asked reads once it has applied that far: the grant tells how far', () => {
+  test('4. the grant carries the index that the replica must apply before it reads', () => {
     const cluster = led({}, ids);
     cluster.replica('n2').appliesAtOnce = false;
     cluster.propose('n1', 'x');
@@ -79,7 +79,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.replica('n2').applied).toHaveLength(2);
   });
 
-  test('one round serves any number of queries', () => {
+  test('one heartbeat round confirms any number of reads', () => {
     const cluster = led({}, ids);
     cluster.read('n1', { count: 1000 });
     expect(cluster.underWay('Heartbeat')).toHaveLength(4);
@@ -87,7 +87,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.replica('n1').reads).toHaveLength(1000);
   });
 
-  test('followers help: one question to the leader for all of their queries', () => {
+  test('a follower sends one ReadIndex request for all of its pending reads', () => {
     const cluster = led({}, ids);
     cluster.read('n2', { count: 1000 });
     expect(cluster.underWay('ReadIndexRequest')).toHaveLength(1);
@@ -95,7 +95,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.replica('n2').reads).toHaveLength(1000);
   });
 
-  test('questions of all followers that come at once share a round too', () => {
+  test('simultaneous ReadIndex requests from several followers share one heartbeat round', () => {
     const cluster = led({}, ids);
     for (const id of ids.slice(1)) cluster.read(id);
     const { lastRound } = cluster.core('n1').state;
@@ -103,14 +103,14 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.core('n1').state.lastRound - lastRound).toBe(1);
   });
 
-  test('a follower never grants its own read by what it knows itself', () => {
+  test('a follower never grants a read without a response from the leader', () => {
     const cluster = led({}, ids);
     const readId = cluster.read('n2');
     cluster.run(450, ({ message }) => message.kind !== 'ReadIndexRequest');
     expect(cluster.grantedAt('n2', readId)).toBe(null);
   });
 
-  test('a follower that becomes leader answers its own reads itself, with a round of its own term', () => {
+  test('a follower that becomes leader grants its pending reads with a heartbeat round of its own term', () => {
     const cluster = led({}, ids);
     const readId = cluster.read('n2');
     cluster.crash('n1');
@@ -121,7 +121,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.grantedAt('n2', readId)).toBe(3);
   });
 
-  test('a leader that is deposed leaves the questions of others, and keeps its own for its successor', () => {
+  test('a leader that steps down drops the reads of other replicas, and sends its own to the next leader', () => {
     const cluster = led({}, ids);
     const own = cluster.read('n1');
     cluster.read('n2');

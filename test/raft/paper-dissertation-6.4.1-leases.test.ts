@@ -13,7 +13,10 @@ const isLeased = (cluster: Cluster): boolean => {
   return holdsLease(cluster.core('n1').state);
 };
 
-/** n1 leads by a quorum that promised `promiseMs` in answer to round 1, sent at the time of the election. */
+/**
+ * Returns n1 as leader, after n2 reported a vote hold-off of `promiseMs` in response to heartbeat round 1.
+ * That round was sent at the time of the election.
+ */
 function promised(promiseMs: number, options = {}): Single {
   const n1 = new Single({ options: { clockDriftMaxRatio: 0.2, clockGapMs: 1_000_000, ...options } }).lead();
   n1.hear('n2', {
@@ -31,7 +34,7 @@ function promised(promiseMs: number, options = {}): Single {
 const nobody = (): boolean => false;
 
 describe('using clocks to reduce messaging for read-only queries (dissertation 6.4.1)', () => {
-  test('the lease is for the promise, less the drift, from when the round was sent', () => {
+  test('the lease starts when the heartbeat round is sent, and lasts for promiseMs minus the clock drift', () => {
     const n1 = promised(500);
     const sentAt = n1.state.rounds[0]?.sentAt ?? 0;
     for (const [at, holds] of [
@@ -43,7 +46,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     }
   });
 
-  test('an answer that comes late proves no more than one that came at once', () => {
+  test('a late heartbeat response does not extend the lease', () => {
     const n1 = new Single({ options: { clockDriftMaxRatio: 0, clockGapMs: 1_000_000 } }).lead();
     const sentAt = n1.state.rounds[0]?.sentAt ?? 0;
     n1.now = sentAt + 450;
@@ -61,18 +64,18 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(holdsLease(n1.state)).toBe(false);
   });
 
-  test('a follower that answered late promises only what is left', () => {
+  test('a response with no remaining hold-off time (promiseMs 0) grants no lease', () => {
     expect(holdsLease(promised(0).state)).toBe(false);
     expect(holdsLease(promised(1).state)).toBe(true);
   });
 
-  test('a promise without end is not believed', () => {
+  test('a response with an infinite promiseMs is dropped as malformed', () => {
     const n1 = promised(Number.POSITIVE_INFINITY);
     expect(n1.state.drops).toEqual({ malformed: 1 });
     expect(holdsLease(n1.state)).toBe(false);
   });
 
-  test('with drift that is not bounded there is none', () => {
+  test('without a bound on clock drift, a lease read falls back to a heartbeat round', () => {
     const cluster = leased({ clockDriftMaxRatio: null });
     const readId = cluster.read('n1', { lease: true });
     expect(cluster.grantedAt('n1', readId)).toBe(null);
@@ -80,7 +83,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(cluster.grantedAt('n1', readId)).toBe(2);
   });
 
-  test('it stands on what CheckQuorum makes followers promise, so it is refused without', () => {
+  test('clockDriftMaxRatio is refused without CheckQuorum, which leases rely on, or when it is out of range', () => {
     const options = { ...defaultRaftOptions, clockDriftMaxRatio: 0.1, checkQuorum: false };
     expect(raftOptionMistakes(options).join()).toMatch(/clockDriftMaxRatio/);
     for (const clockDriftMaxRatio of [1, -0.1, Number.NaN]) {
@@ -90,14 +93,14 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     }
   });
 
-  test('a read by it sends nothing at all', () => {
+  test('a lease read on the leader sends no messages', () => {
     const cluster = leased();
     const readId = cluster.read('n1', { lease: true });
     expect(cluster.grantedAt('n1', readId)).toBe(2);
     expect(cluster.network).toEqual([]);
   });
 
-  test('a follower may ask for it too: one message there and one back', () => {
+  test('a lease read on a follower takes one request and one response', () => {
     const cluster = leased();
     const readId = cluster.read('n2', { lease: true });
     expect(cluster.underWay('ReadIndexRequest')).toMatchObject([{ lease: true }]);
@@ -105,7 +108,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(cluster.grantedAt('n2', readId)).toBe(2);
   });
 
-  test('where one of the reads of a question must not go by the lease, none does', () => {
+  test('a batch of follower reads uses the lease only if all of them allow it', () => {
     const cluster = leased();
     const n2 = cluster.core('n2');
     for (const lease of [true, false, true]) n2.requestRead(cluster.now, lease);
@@ -118,7 +121,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(cluster.replica('n2').reads).toHaveLength(4);
   });
 
-  test('it is not there before an entry of the own term is committed', () => {
+  test("no lease read is granted before an entry from the leader's term is committed", () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { clockDriftMaxRatio: 0.1 } });
     cluster.elect('n1', ({ message }) => !message.kind.startsWith('Append'));
     cluster.settle(({ message }) => !message.kind.startsWith('Append'));
@@ -129,12 +132,12 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
 
   test.each([
     ['a clock that steps back', (cluster: Cluster) => cluster.core('n1').tick(cluster.now - 10)],
-    ['a machine that stood still', (cluster: Cluster) => cluster.core('n1').tick(cluster.now + 800)],
+    ['a long process pause', (cluster: Cluster) => cluster.core('n1').tick(cluster.now + 800)],
     [
-      'a wall clock that went another way',
+      'a wall clock that diverges from the monotonic clock',
       (cluster: Cluster) => cluster.core('n1').clocksParted(cluster.now, 700),
     ],
-  ])('%s ends it, until a round sent since is answered', (_which, happen) => {
+  ])('%s ends the lease until a later heartbeat round is acknowledged', (_which, happen) => {
     const cluster = leased({ clockGapMs: 250 });
     expect(isLeased(cluster)).toBe(true);
     happen(cluster);
@@ -145,11 +148,11 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(isLeased(cluster)).toBe(true);
   });
 
-  test('the clock of a follower that steps lengthens its promise, and never ends it', () => {
+  test('a clock jump on a follower restarts its vote hold-off instead of ending it', () => {
     const n1 = new Single({ options: { clockGapMs: 250 } });
     n1.at(600);
     n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).said();
-    // By this clock the promise is long over.
+    // By the follower's clock, the hold-off would have ended long ago.
     n1.at(5000);
     const ask = {
       kind: 'RequestVote',
@@ -166,7 +169,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
   });
 
-  test('handing over ends it before the TimeoutNow leaves, and for the rest of the term', () => {
+  test('sending TimeoutNow ends the lease for the rest of the term', () => {
     const cluster = leased();
     cluster.transfer('n1', 'n2');
     expect(cluster.underWay('TimeoutNow')).toHaveLength(1);
@@ -177,7 +180,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(isLeased(cluster)).toBe(false);
   });
 
-  test('handing over to one that still lags leaves it for the time being', () => {
+  test('the lease stays valid while the transfer target is still catching up', () => {
     const cluster = leased();
     cluster.propose('n1', 'x');
     cluster.settle(({ from, to }) => from.id !== 'n2' && to.id !== 'n2');
@@ -186,7 +189,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(isLeased(cluster)).toBe(true);
   });
 
-  test('the next leader has one again, by promises of its own term', () => {
+  test('after a transfer, the new leader acquires a lease in its own term', () => {
     const cluster = leased();
     cluster.transfer('n1', 'n2');
     cluster.settle();
@@ -195,7 +198,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(cluster.grantedAt('n2', readId)).toBe(3);
   });
 
-  test('it needs a quorum of both halves of a joint configuration', () => {
+  test('in a joint configuration, the lease needs a majority of both voter sets', () => {
     const cluster = leased();
     const { configurations } = cluster.core('n1').state;
     const latest = configurations.at(-1);
@@ -215,7 +218,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(holdsLease(cluster.core('n1').state)).toBe(true);
   });
 
-  test('without anybody in reach it ends by itself, before the leader steps down', () => {
+  test("an isolated leader's lease expires before the leader steps down", () => {
     const cluster = leased();
     cluster.run(440, nobody);
     expect(isLeased(cluster)).toBe(true);

@@ -10,7 +10,7 @@ const terms = (cluster: Cluster): number[] =>
   cluster.replicas.map(({ core }) => core?.state.hardState.term ?? -1);
 
 describe('preventing disruptions when a server rejoins the cluster (dissertation 9.6)', () => {
-  test('without pre-votes one that was cut off comes back with a later term, and deposes a leader that was well', () => {
+  test('without pre-vote, a partitioned server rejoins with a higher term and deposes a healthy leader', () => {
     const cluster = led({ preVote: false, checkQuorum: false }, ids);
     cluster.run(5000, without('n3'));
     expect(cluster.core('n3').state.hardState.term).toBeGreaterThan(3);
@@ -19,7 +19,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     expect(cluster.core('n1').state.hardState.term).toBeGreaterThan(2);
   });
 
-  test('with them it keeps its term, however long it is away, and comes back as if nothing had been (ZOO V10)', () => {
+  test('with pre-vote, a partitioned server keeps its term and rejoins without disruption (ZOO V10)', () => {
     const cluster = led({ checkQuorum: false }, ids);
     cluster.run(60_000, without('n3'));
     expect(terms(cluster)).toEqual([2, 2, 2]);
@@ -28,7 +28,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     expect(cluster.core('n3').state.leader?.id).toBe('n1');
   });
 
-  test('a campaign begins only with the pre-votes of a majority', () => {
+  test('a campaign starts only after a majority grants pre-votes', () => {
     const cluster = led({}, ids);
     cluster.crash('n1');
     cluster.now += 1000;
@@ -40,7 +40,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     expect(terms(cluster).slice(1)).toEqual([3, 3]);
   });
 
-  test('one whose log is behind gets none, and disturbs nobody', () => {
+  test('a server whose log is behind gets no pre-votes and changes no terms', () => {
     const cluster = led({}, ids);
     cluster.run(500, without('n3'));
     cluster.propose('n1', 'x');
@@ -57,15 +57,15 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('one that hears its leader grants none: the leader is well, whatever another thinks (ZOO V9)', () => {
+  test('a follower in contact with its leader grants no pre-vote (ZOO V9)', () => {
     const cluster = led({}, ids);
-    // n3 hears nobody, and is heard.
+    // n3 can send messages but receives none.
     cluster.run(20_000, ({ to }) => to.id !== 'n3');
     expect(terms(cluster)).toEqual([2, 2, 2]);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
   });
 
-  test('granting one is no contact with a leader: whoever grants campaigns no later for it (ZOO V9)', () => {
+  test('granting a pre-vote does not reset the election timer (ZOO V9)', () => {
     const cluster = led({}, ids);
     cluster.crash('n1');
     cluster.now += 500;
@@ -80,7 +80,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     expect(cluster.core('n2').deadline).toBe(before);
   });
 
-  test('the best log in an old term and a poor one in a late term still agree on a leader (ZOO V8)', () => {
+  test('the server with the most up-to-date log is elected even if its only live peer has a higher term (ZOO V8)', () => {
     for (let seed = 1; seed <= 10; seed += 1) {
       const cluster = new Cluster(ids, {
         seed,
@@ -89,7 +89,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
           hardState: { term: id === 'n3' ? 9 : 2, votedFor: null },
         }),
       });
-      // n1 is away: the one with the better log needs the vote of the other.
+      // n1 is down, so n2, which has the better log, needs the vote of n3.
       cluster.crash('n1');
       cluster.run(10_000);
       expect(
@@ -99,7 +99,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     }
   });
 
-  test('a leader that hands over spares its target the question', () => {
+  test('the target of a leadership transfer skips the pre-vote', () => {
     const cluster = led({}, ids);
     const sent: string[] = [];
     cluster.onSend = (_sender, { message }) => sent.push(message.kind);

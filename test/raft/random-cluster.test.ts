@@ -6,7 +6,10 @@ import { runs } from '../runs.ts';
 import { Chaos, drive } from './models/chaos.ts';
 import { profiles } from './models/chaos-profiles.ts';
 
-/** Another one makes other schedules. By chance, what happens at least would not happen now and then. */
+/**
+ * The seed of the schedules. It is fixed by default, because a random seed would sometimes miss the expected
+ * event counts.
+ */
 const SEED = Number(process.env.KONTIKI_SEED ?? 1);
 
 const nothing = {
@@ -19,21 +22,22 @@ const nothing = {
   byLease: 0,
   repaired: 0,
   abandoned: 0,
-  whole: 0,
-  aside: 0,
+  intact: 0,
+  droppedForSpace: 0,
   hung: 0,
   full: 0,
 };
 
-/** What happens at least, in one run of many. */
+/** A chaos profile, its number of runs, and the minimum average count of each event per run. */
 interface Expected extends Partial<typeof nothing> {
   readonly name: keyof typeof profiles;
   readonly runs: number;
 }
 
-describe('a cluster of bare cores, driven by chance', () => {
+describe('a cluster of Raft cores under random faults', () => {
   test.each([
-    // A chaos in which nothing ever happens would prove nothing: what happens at least, in one run of many.
+    // A run in which nothing happens proves nothing, so each row gives minimum event counts, averaged per
+    // run.
     {
       name: 'calm',
       runs: 20,
@@ -69,66 +73,70 @@ describe('a cluster of bare cores, driven by chance', () => {
       committed: 10,
       repaired: 0.4,
       abandoned: 0.1,
-      whole: 1.5,
+      intact: 1.5,
     },
-    { name: 'crowded', runs: 40, elections: 2, committed: 10, whole: 1, aside: 0.02, full: 0.02 },
+    { name: 'crowded', runs: 40, elections: 2, committed: 10, intact: 1, droppedForSpace: 0.02, full: 0.02 },
     { name: 'leases', runs: 40, elections: 3, committed: 10, granted: 100, byLease: 30 },
-  ] as readonly Expected[])('keeps every promise of Raft, and recovers once all heals: $name', (expected) => {
-    const seen = { runs: 0, ...nothing };
-    fc.assert(
-      fc.property(fc.nat(), fc.constantFrom(1, 2, 3, 3, 3, 4, 5, 5), (seed, replicas) => {
-        const chaos = drive(seed, replicas, 12_000, profiles[expected.name]);
-        chaos.heal();
-        expect(
-          chaos.cluster.replicas.map(({ core }) => core?.state.reads),
-          'all reads are granted',
-        ).toEqual(chaos.cluster.replicas.map(() => []));
-        const terms = chaos.cluster.replicas.map(({ applied }) => applied.map(({ term }) => term).join());
-        expect(new Set(terms).size, 'all apply the same').toBe(1);
-        chaos.oracle.checkLogMatching();
-        seen.runs += 1;
-        seen.elections += chaos.oracle.leaders.size;
-        seen.committed += chaos.oracle.committed.length;
-        seen.granted += chaos.reads.granted;
-        seen.byLease += chaos.reads.grantedByLease;
-        for (const { events, core } of chaos.cluster.replicas) {
-          seen.aside += core?.state.drops['disk-nearly-full'] ?? 0;
-          const handedOver = (why: RegExp): number =>
-            events.filter((event) => event.kind === 'leadership-transfer-begun' && why.test(event.reason))
-              .length;
-          seen.hung += handedOver(/storage stands still/);
-          seen.full += handedOver(/nearly full/);
-          const count = (wanted: string): number => events.filter(({ kind }) => kind === wanted).length;
-          seen.truncated += count('log-truncated');
-          seen.compacted += count('log-compacted');
-          seen.installed += count('snapshot-installed');
-          seen.repaired += count('log-repaired');
-          seen.abandoned += count('repair-abandoned');
-          seen.whole += count('log-whole');
-        }
-      }),
-      // Schedules that the model itself once judged wrongly: who acknowledged an entry behind a hole, and lost that part
-      // to a snapshot, counts by its promise; and an only voter compacted what it had just committed.
-      {
-        seed: SEED,
-        numRuns: runs(expected.runs),
-        examples: [
-          [20244, 5],
-          [119, 1],
-        ],
-      },
-    );
-    for (const what of Object.keys(nothing) as (keyof typeof nothing)[]) {
-      expect(seen[what] / seen.runs, what).toBeGreaterThanOrEqual(expected[what] ?? 0);
-    }
-  });
+  ] as readonly Expected[])(
+    "keeps Raft's safety properties, and recovers once the faults end: $name",
+    (expected) => {
+      const seen = { runs: 0, ...nothing };
+      fc.assert(
+        fc.property(fc.nat(), fc.constantFrom(1, 2, 3, 3, 3, 4, 5, 5), (seed, replicas) => {
+          const chaos = drive(seed, replicas, 12_000, profiles[expected.name]);
+          chaos.heal();
+          expect(
+            chaos.cluster.replicas.map(({ core }) => core?.state.reads),
+            'all reads are granted',
+          ).toEqual(chaos.cluster.replicas.map(() => []));
+          const terms = chaos.cluster.replicas.map(({ applied }) => applied.map(({ term }) => term).join());
+          expect(new Set(terms).size, 'all replicas apply the same entries').toBe(1);
+          chaos.oracle.checkLogMatching();
+          seen.runs += 1;
+          seen.elections += chaos.oracle.leaders.size;
+          seen.committed += chaos.oracle.committed.length;
+          seen.granted += chaos.reads.granted;
+          seen.byLease += chaos.reads.grantedByLease;
+          for (const { events, core } of chaos.cluster.replicas) {
+            seen.droppedForSpace += core?.state.drops['disk-nearly-full'] ?? 0;
+            const handedOver = (why: RegExp): number =>
+              events.filter((event) => event.kind === 'leadership-transfer-begun' && why.test(event.reason))
+                .length;
+            seen.hung += handedOver(/storage stands still/);
+            seen.full += handedOver(/nearly full/);
+            const count = (wanted: string): number => events.filter(({ kind }) => kind === wanted).length;
+            seen.truncated += count('log-truncated');
+            seen.compacted += count('log-compacted');
+            seen.installed += count('snapshot-installed');
+            seen.repaired += count('log-repaired');
+            seen.abandoned += count('repair-abandoned');
+            seen.intact += count('log-whole');
+          }
+        }),
+        // Regression seeds that the oracle once judged wrongly. In one, a replica acknowledged an entry after a
+        // hole and then lost it to a snapshot; it still counts, because its hard state records the loss. In the
+        // other, a sole voter compacted an entry that it had just committed.
+        {
+          seed: SEED,
+          numRuns: runs(expected.runs),
+          examples: [
+            [20244, 5],
+            [119, 1],
+          ],
+        },
+      );
+      for (const what of Object.keys(nothing) as (keyof typeof nothing)[]) {
+        expect(seen[what] / seen.runs, what).toBeGreaterThanOrEqual(expected[what] ?? 0);
+      }
+    },
+  );
 
-  test('does nothing wrong, however many disks lose what was acknowledged', () => {
+  test('stays safe however many disks lose acknowledged entries', () => {
     let stuck = 0;
     fc.assert(
       fc.property(fc.nat(), fc.constantFrom(2, 3, 3, 4, 5), (seed, replicas) => {
         const { cluster } = drive(seed, replicas, 8_000, profiles.ruined);
-        // Where too much is lost nobody leads any more, and nobody makes anything up.
+        // When too much is lost, the cluster stays without a leader instead of inventing data.
         if (cluster.leaders.length === 0) stuck += 1;
       }),
       { seed: SEED, numRuns: runs(40) },
@@ -136,7 +144,7 @@ describe('a cluster of bare cores, driven by chance', () => {
     expect(stuck).toBeGreaterThan(5);
   });
 
-  test('does the same, to the last bit, for the same seed', () => {
+  test('reaches exactly the same state for the same seed', () => {
     const end = (seed: number): string =>
       drive(seed, 3, 6000, profiles.rough)
         .cluster.replicas.map(({ core }) => (core === null ? 'down' : canonical(core.state)))
@@ -145,7 +153,7 @@ describe('a cluster of bare cores, driven by chance', () => {
     expect(end(7)).not.toBe(end(8));
   });
 
-  test('every state and message has a description of one line', () => {
+  test('has a one-line description for every state and message', () => {
     const chaos = new Chaos(3, 3, profiles.rough);
     const described = new Set<string>();
     chaos.cluster.onSend = (_sender, envelope) => described.add(describeEnvelope(envelope));

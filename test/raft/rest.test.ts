@@ -9,11 +9,11 @@ import { Single } from './single.ts';
 
 const HOUR = 3_600_000;
 
-/** n1 leads, and all have been silent for an hour. */
+/** Returns a cluster led by n1 in which all replicas have been quiescent for an hour. */
 function rested(options: Partial<RaftOptions> = {}): Cluster {
   const cluster = led(options);
   const still = stillness(cluster.core('n1').state);
-  if (still === null) throw new Error('there is something to do');
+  if (still === null) throw new Error('the leader is not idle');
   for (const replica of cluster.replicas) {
     const now = cluster.timeOf(replica);
     if (replica.id === 'n1') replica.core?.rest(now);
@@ -25,8 +25,8 @@ function rested(options: Partial<RaftOptions> = {}): Cluster {
   return cluster;
 }
 
-describe('after an hour at rest', () => {
-  test('whoever dies is missed as soon as ever, though its last question woke the leader', () => {
+describe('after an hour of quiescence', () => {
+  test("the leader detects a crashed follower within the usual time, even if that follower's last read woke it", () => {
     const cluster = rested();
     cluster.read('n3');
     cluster.crash('n3');
@@ -39,7 +39,7 @@ describe('after an hour at rest', () => {
     expect(isThere(state, memberOf('n2'))).toBe(true);
   });
 
-  test('a leader whose disk fills up hands over as soon as ever', () => {
+  test('a leader whose disk fills up transfers leadership within the usual time', () => {
     const cluster = rested();
     cluster.diskSpace('n1', 0);
     cluster.run(3000);
@@ -48,7 +48,7 @@ describe('after an hour at rest', () => {
   });
 });
 
-test('a follower that is woken keeps what it promised to the last heartbeat', () => {
+test('a follower that wakes from quiescence keeps the vote hold-off from the last heartbeat', () => {
   const n1 = new Single({ appliedIndex: 1, options: { clockGapMs: 1_000_000 } });
   const beat = (round: number) =>
     ({ kind: 'Heartbeat', term: 1, round, leaderCommit: 1, freshness: null }) as const;
@@ -59,7 +59,7 @@ test('a follower that is woken keeps what it promised to the last heartbeat', ()
   n1.said();
   n1.hear('n2', beat(2));
   expect(n1.said()).toMatchObject([{ kind: 'HeartbeatResponse', promiseMs: 500 }]);
-  // Its leader's host was not heard for longer than that.
+  // The follower wakes because no host heartbeat has arrived from its leader's host for 500 ms.
   n1.core.wake(5010, 500);
   n1.drain();
   const ask = {
@@ -77,7 +77,7 @@ test('a follower that is woken keeps what it promised to the last heartbeat', ()
   expect(n1.state.hardState.term).toBe(2);
 });
 
-test('a leader does not rest before a member that lost its disk has taken the place of its predecessor', () => {
+test('a leader does not quiesce while a wiped member has yet to replace its old incarnation', () => {
   const leaderOf = (learners: readonly ReturnType<typeof memberOf>[]): Single => {
     const configuration = { ...votersOf('n1', 'n2', 'n3'), learners };
     const n1 = new Single({ entries: [configurationEntry(configuration)] }).lead();

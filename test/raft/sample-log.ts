@@ -5,8 +5,8 @@ import type { Configuration, Member } from '../../src/raft/membership/configurat
 export const clusterId = 'c0ffee00c0ffee00';
 export const group = 'main';
 
-export function replica(id: string, boot = 1, life = 1): ReplicaId {
-  return { id, incarnation: `${id}-incarnation${life === 1 ? '' : `-${life}`}`, boot };
+export function replica(id: string, boot = 1, generation = 1): ReplicaId {
+  return { id, incarnation: `${id}-incarnation${generation === 1 ? '' : `-${generation}`}`, boot };
 }
 
 export function memberOf(id: string): Member {
@@ -25,7 +25,9 @@ export function command(index: Index, term: Term, text = `${index}/${term}`): En
   return { kind: 'command', index, term, payload: new TextEncoder().encode(text) };
 }
 
-/** Entry 1 is the configuration; the entries after it have the given terms. */
+/**
+ * Returns a log with one entry per term in `terms`. Entry 1 is the configuration, and the rest are commands.
+ */
 export function logOf(configuration: Configuration, terms: readonly Term[]): Entry[] {
   return [
     configurationEntry(configuration, terms[0] ?? 1),

@@ -1,6 +1,9 @@
 import type { RandomSource } from '../../src/raft/options.ts';
 
-/** A small generator of our own (mulberry32), so that a seed means the same everywhere. */
+/**
+ * Returns a small seeded random generator (mulberry32), so that a seed gives the same numbers on every
+ * platform.
+ */
 export function seeded(seed: number): RandomSource {
   let state = seed >>> 0;
   return {

@@ -23,7 +23,10 @@ import { noFloor } from './fake-disk.ts';
 import { clusterId, configurationEntry, group, replica, runsOf, votersOf } from './sample-log.ts';
 import { seeded } from './seeded.ts';
 
-/** One core with a message box: says what comes, sees what goes. */
+/**
+ * A test harness for a single Raft core, n1. The test feeds it inputs and inspects the effects that it
+ * collects.
+ */
 export class Single {
   now = 0;
   readonly core: Raft;
@@ -41,7 +44,7 @@ export class Single {
   constructor(
     settings: {
       readonly configuration?: Configuration;
-      /** Those after the floor. */
+      /** The log entries after the floor (compaction point). */
       readonly entries?: readonly Entry[];
       readonly floor?: LogFloor;
       readonly snapshot?: SnapshotMeta;
@@ -97,14 +100,14 @@ export class Single {
     return this.drain();
   }
 
-  /** Time passes. */
+  /** Sets the clock to `now` and ticks the core. */
   at(now: number): this {
     this.now = now;
     this.core.tick(now);
     return this.drain();
   }
 
-  /** Every write issued so far is durable. */
+  /** Reports all pending writes as durable, including any that the core issues in response. */
   persistAll(): this {
     for (;;) {
       const last = this.writes.at(-1);
@@ -138,12 +141,15 @@ export class Single {
     return this;
   }
 
-  /** What was sent since the last call. */
+  /** Returns the messages sent since the last call. */
   said(): Message[] {
     return this.sent.splice(0).map(({ message }) => message);
   }
 
-  /** Waits out the silence and the election timeout, and wins with n2's vote. */
+  /**
+   * Advances past the startup vote hold-off and the election timeout, and wins the election with the vote of
+   * n2.
+   */
   lead(): this {
     this.at(this.core.deadline ?? this.now);
     if (this.state.role === 'pre-candidate') {

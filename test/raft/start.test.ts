@@ -38,8 +38,8 @@ const startWith =
       seeded(1),
     );
 
-describe('options', () => {
-  test('the defaults are sound', () => {
+describe("the core's options", () => {
+  test('are valid by default', () => {
     expect(raftOptionMistakes(defaultRaftOptions)).toEqual([]);
   });
 
@@ -58,7 +58,7 @@ describe('options', () => {
         'electionTimeoutMaxMs (400) must be above electionTimeoutMinMs (500)',
       ],
     ],
-  ])('%j are refused, with all mistakes at once', (change, mistakes) => {
+  ])('%j are refused, with all problems reported at once', (change, mistakes) => {
     const found = raftOptionMistakes({ ...defaultRaftOptions, ...change });
     expect(found.length).toBe(mistakes.length);
     for (const [position, mistake] of mistakes.entries()) expect(found[position]).toContain(mistake);
@@ -67,21 +67,21 @@ describe('options', () => {
   });
 });
 
-describe('what was recovered is checked', () => {
+describe('validation of the recovered state', () => {
   test.each<[string, Partial<RaftStart['recovered']>, string]>([
     [
-      'an end below the floor',
+      'a log that ends below its floor',
       { floor: { index: 5, term: 1, configuration: voters } },
       'it ends at 0, below its floor 5',
     ],
     ['entries without terms', { lastIndex: 3 }, 'no terms for its entries up to 3'],
     [
-      'a run that begins too late',
+      'a first term run that starts too late',
       { lastIndex: 3, runs: [{ term: 1, firstIndex: 2 }] },
       'the run of term 1 from 2',
     ],
     [
-      'terms that fall',
+      'decreasing terms',
       {
         lastIndex: 3,
         runs: [
@@ -92,7 +92,7 @@ describe('what was recovered is checked', () => {
       'the run of term 1 from 2 follows term 2 from 1',
     ],
     [
-      'a run beyond the end',
+      'a term run beyond the end of the log',
       {
         lastIndex: 1,
         runs: [
@@ -103,21 +103,21 @@ describe('what was recovered is checked', () => {
       'beyond the end 1',
     ],
     [
-      'a term above the saved one',
+      'an entry whose term is above the saved term',
       { lastIndex: 1, runs: [{ term: 1, firstIndex: 1 }] },
       'an entry of term 1, but the saved term is 0',
     ],
     [
-      'a configuration beyond the end',
+      'a configuration beyond the end of the log',
       { configurations: [configurationEntry(voters)] },
       'a configuration at 1, after 0 in a log that ends at 0',
     ],
-  ])('%s', (_what, recovered, message) => {
+  ])('refuses %s', (_what, recovered, message) => {
     expect(startWith(recovered)).toThrow(InvariantViolation);
     expect(startWith(recovered)).toThrow(message);
   });
 
-  test('a log that begins at a snapshot is sound, and the snapshot’s configuration in force', () => {
+  test("accepts a log that starts at a snapshot, and uses the snapshot's configuration", () => {
     const raft = startWith(
       {
         hardState: { term: 4, votedFor: null },
@@ -132,7 +132,7 @@ describe('what was recovered is checked', () => {
   });
 });
 
-describe('a snapshot that a crash left beside another log', () => {
+describe('starting with a snapshot and a log left by a crash', () => {
   const hardState = { term: 3, votedFor: replica('n2') };
   const heldLog = {
     hardState,
@@ -155,7 +155,7 @@ describe('a snapshot that a crash left beside another log', () => {
   };
   const floor = { index: 7, term: 3, configuration: voters };
 
-  test('is ahead of it: the log is the snapshot, and the storage is told so first of all', () => {
+  test('a snapshot ahead of the log replaces it, and the first write stores the new floor', () => {
     const { state, writes } = open(
       { hardState, lastIndex: 6, runs: [{ term: 1, firstIndex: 1 }] },
       snapshotAt7,
@@ -172,7 +172,7 @@ describe('a snapshot that a crash left beside another log', () => {
     expect(writes).toMatchObject([{ floor, entries: [] }]);
   });
 
-  test('has another last entry: nothing of the log stays', () => {
+  test('a snapshot that conflicts with the log discards the entire log', () => {
     const runs = [
       { term: 1, firstIndex: 1 },
       { term: 2, firstIndex: 7 },
@@ -182,7 +182,7 @@ describe('a snapshot that a crash left beside another log', () => {
     expect(writes).toMatchObject([{ floor, entries: [] }]);
   });
 
-  test('is of a term that the hard state never reached: the term rises, without a vote', () => {
+  test('a snapshot with a term above the hard state raises the term and clears the vote', () => {
     const old = { term: 2, votedFor: replica('n2') };
     const { state, writes } = open(
       { hardState: old, lastIndex: 6, runs: [{ term: 1, firstIndex: 1 }] },
@@ -196,7 +196,7 @@ describe('a snapshot that a crash left beside another log', () => {
     ]);
   });
 
-  test('is covered by it: the log stays whole, and what the snapshot covers is committed', () => {
+  test('a snapshot that the log covers leaves the log intact, and commits the entries up to it', () => {
     const { state, writes } = open(heldLog, snapshotAt7);
     expect(state).toMatchObject({
       log: { floorIndex: 0, lastIndex: 9 },
@@ -208,12 +208,12 @@ describe('a snapshot that a crash left beside another log', () => {
     expect(writes).toEqual([]);
   });
 
-  test('is behind what the running state machine applied, which is not applied again', () => {
+  test('entries that the running state machine applied beyond the snapshot are not applied again', () => {
     const { state } = open(heldLog, snapshotAt7, 12);
     expect(state).toMatchObject({ commitIndex: 12, settledIndex: 7, appliedIndex: 12 });
   });
 
-  test('stops it when the state machine was not restored from it', () => {
+  test('the core throws if the state machine was not restored from the snapshot', () => {
     expect(() => open(heldLog, snapshotAt7, 6)).toThrow('was not restored from the snapshot of 7');
     expect(() => open(heldLog, snapshotAt7, 7)).not.toThrow();
   });
@@ -221,8 +221,8 @@ describe('a snapshot that a crash left beside another log', () => {
   test.each<[string, RaftStart['snapshot'], string]>([
     ['is missing', null, 'the log begins after 7/3, but the latest snapshot is none'],
     ['ends below the floor', { ...snapshotAt7, index: 6 }, 'the latest snapshot is 6/3'],
-    ['is of another term at the floor', { ...snapshotAt7, term: 2 }, 'the latest snapshot is 7/2'],
-  ])('stops it when it %s', (_what, snapshot, message) => {
+    ['has a different term at the floor', { ...snapshotAt7, term: 2 }, 'the latest snapshot is 7/2'],
+  ])('the core throws if the snapshot %s', (_what, snapshot, message) => {
     const recovered = { hardState, floor, lastIndex: 7 };
     expect(startWith(recovered, snapshot)).toThrow(InvariantViolation);
     expect(startWith(recovered, snapshot)).toThrow(message);
@@ -230,7 +230,7 @@ describe('a snapshot that a crash left beside another log', () => {
   });
 });
 
-describe('an append against a snapshot’s floor', () => {
+describe('an AppendEntries that overlaps the floor (compaction point)', () => {
   const floored = () => {
     const raft = new Raft(
       {
@@ -268,28 +268,28 @@ describe('an append against a snapshot’s floor', () => {
     return raft.takeEffects();
   };
 
-  test('that begins below it agrees: everything there is committed', () => {
+  test('matches if it starts below the floor, because those entries are committed', () => {
     const raft = floored();
     hear(raft, 5, [2, 3, 3, 3, 3]);
     expect(raft.state.log.lastIndex).toBe(10);
     expect(raft.state.verifiedIndex).toBe(10);
   });
 
-  test('that ends below it changes nothing', () => {
+  test('changes nothing if it ends below the floor', () => {
     const raft = floored();
     hear(raft, 3, [2, 2]);
     expect(raft.state.log.lastIndex).toBe(9);
     expect(raft.state.verifiedIndex).toBe(5);
   });
 
-  test('with another term at it stops the replica', () => {
+  test('throws if it has a different term at the floor', () => {
     expect(() => hear(floored(), 7, [3])).toThrow(
       'has another entry at 7, though the log is committed here up to 7',
     );
   });
 });
 
-describe('that it was a member', () => {
+describe('wasMember after a start', () => {
   const others = votersOf('n2', 'n3');
   const withN1 = { ...others, learners: [memberOf('n1')] };
   const beside = {
@@ -301,34 +301,34 @@ describe('that it was a member', () => {
     index,
   });
   test.each([
-    { what: 'the founding configuration lists it', entries: [at(1, voters)], is: true },
+    { what: 'the bootstrap configuration lists the replica', entries: [at(1, voters)], is: true },
     {
-      what: 'only the latest lists it, and may come to nothing',
+      what: 'only the latest configuration, which may be rolled back, lists the replica',
       entries: [at(1, others), at(2, withN1)],
       is: false,
     },
     {
-      what: 'one lists it that was followed by another',
+      what: 'a configuration that was followed by another lists the replica',
       entries: [at(1, others), at(2, withN1), at(3, others)],
       is: true,
     },
     {
-      what: 'only a joint one brings it, which was left for the old voters',
+      what: 'only an aborted joint configuration lists the replica',
       entries: [at(1, others), at(2, { ...withN1, outgoing: others.voters }), at(3, others)],
       is: false,
     },
     {
-      what: 'it only stood by to replace its predecessor',
+      what: 'the replica was only a learner waiting to replace its old incarnation',
       entries: [at(1, others), at(2, { ...beside, learners: [memberOf('n1')] }), at(3, others)],
       is: false,
     },
-  ])('is known after a start: $what', ({ entries, is }) => {
+  ])('is $is if $what', ({ entries, is }) => {
     expect(new Single({ entries }).state.wasMember).toBe(is);
   });
 });
 
 describe('bootstrap', () => {
-  test('writes entry 1 of term 1 with a vote for itself, and campaigns at once', () => {
+  test('writes entry 1 in term 1 with a vote for the replica itself, which campaigns at once', () => {
     const n1 = new Single({ entries: [], cluster: null });
     expect(n1.core.deadline).toBe(null);
     n1.core.bootstrap(0, clusterId, voters);
@@ -346,7 +346,7 @@ describe('bootstrap', () => {
     expect(n1.state.role).toBe('pre-candidate');
   });
 
-  test('of a single voter ends with its election', () => {
+  test('of a sole voter makes it the leader', () => {
     const n1 = new Single({ entries: [], cluster: null });
     n1.core.bootstrap(0, clusterId, votersOf('n1'));
     n1.drain().persistAll();
@@ -354,7 +354,7 @@ describe('bootstrap', () => {
     expect(n1.applies).toMatchObject([{ from: 1, to: 2 }]);
   });
 
-  test('of three, where the others adopt the cluster when they hear of it', () => {
+  test('on one of three replicas makes it the leader, and the others receive the configuration', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], {
       start: () => ({ entries: [], hardState: { term: 0, votedFor: null } }),
     });
@@ -366,7 +366,7 @@ describe('bootstrap', () => {
       expect(applied.map(({ kind }) => kind)).toEqual(['configuration', 'noop']);
   });
 
-  test('is refused on a replica that holds anything, or that is no voter of it, or of another cluster', () => {
+  test('is refused if the replica is not empty, is not one of the voters, or belongs to another cluster', () => {
     const bootstrap =
       (n1: Single, configuration = voters, id = clusterId) =>
       () =>
@@ -385,8 +385,8 @@ describe('bootstrap', () => {
   });
 });
 
-describe('a storage that was reopened under a running state machine', () => {
-  test('what was applied and is not in the log any more is committed, and not applied again', () => {
+describe('a storage that is reopened while the state machine keeps running', () => {
+  test('applied entries that the log has lost count as committed, and are not applied again', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]), appliedIndex: 5 });
     expect(n1.state).toMatchObject({ commitIndex: 5, appliedIndex: 5, settledIndex: 0 });
     expect(n1.applies).toEqual([]);
@@ -402,7 +402,7 @@ describe('a storage that was reopened under a running state machine', () => {
     expect(n1.applies).toEqual([{ kind: 'apply', from: 6, to: 6 }]);
   });
 
-  test('older entries that the disk still holds in place of applied ones are replaced, without alarm', () => {
+  test('stale entries on disk at already applied indexes are replaced without an error', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1]), appliedIndex: 4 });
     const entries = [command(3, 2), command(4, 2)];
     n1.hear('n2', {
@@ -418,7 +418,7 @@ describe('a storage that was reopened under a running state machine', () => {
     expect(n1.applies).toEqual([]);
   });
 
-  test('a replica with less than it applied cannot have been elected', () => {
+  test('the core throws if it is elected with a log that ends below its applied index', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]), appliedIndex: 5 });
     expect(() => n1.lead()).toThrow('elected in term 2 with a log that ends at 3, below the commit index 5');
   });

@@ -24,7 +24,7 @@ describe('deadlines', () => {
     expect(n1.said()).toEqual([]);
   });
 
-  test('hearing the leader starts the wait anew, drawn anew', () => {
+  test('each heartbeat restarts the election timer with a new random timeout', () => {
     const n1 = new Single();
     const waits = new Set<number>();
     for (let now = 0; now < 4000; now += 100) {
@@ -38,7 +38,7 @@ describe('deadlines', () => {
     expect(waits.size).toBeGreaterThan(20);
   });
 
-  test('a leader’s next one is its heartbeat, sent to everyone with a new round', () => {
+  test("a leader's next deadline is its heartbeat, which goes to every peer with a new round number", () => {
     const n1 = new Single().lead();
     const elected = n1.now;
     expect(n1.core.deadline).toBe(elected + 100);
@@ -50,7 +50,7 @@ describe('deadlines', () => {
     expect(n1.core.deadline).toBe(elected + 200);
   });
 
-  test('fractions of milliseconds, and an offset, make no deadline that is never reached', () => {
+  test('fractional times and a clock offset never produce a deadline that cannot be reached', () => {
     const n1 = new Single();
     n1.now = 1000.1;
     n1.hear('n2', heartbeat);
@@ -63,13 +63,13 @@ describe('deadlines', () => {
     }
   });
 
-  test('a time that is no number stops the replica', () => {
+  test('a time that is NaN makes the core throw', () => {
     expect(() => new Single().core.tick(Number.NaN)).toThrow('the clock gave NaN');
   });
 });
 
-describe('a clock that goes back', () => {
-  test('is counted and re-based: time goes on from the last value', () => {
+describe('a clock that steps back', () => {
+  test("is counted as an anomaly, and the core's time continues from its last value", () => {
     const n1 = new Single();
     n1.now = 300;
     n1.hear('n2', heartbeat);
@@ -80,12 +80,12 @@ describe('a clock that goes back', () => {
     n1.at(150);
     expect(n1.state.now).toBe(350);
     expect(n1.state.clockAnomalies).toBe(1);
-    // The deadline is told on the clock of the inputs.
+    // The deadline is expressed on the caller's clock, not on the core's adjusted one.
     expect(n1.core.deadline).toBeGreaterThanOrEqual(100 + 500);
     expect(n1.core.deadline).toBeLessThan(100 + 1000);
   });
 
-  test('restarts the promise to a leader', () => {
+  test('restarts the vote hold-off', () => {
     const n1 = new Single();
     n1.at(400);
     n1.at(100);
@@ -105,8 +105,8 @@ describe('a clock that goes back', () => {
   });
 });
 
-describe('an input far later than its deadline', () => {
-  test('by clockGapMs is no anomaly, by more is one', () => {
+describe('an input that arrives long after the deadline', () => {
+  test('is a clock anomaly only if it is more than clockGapMs late', () => {
     const atMost = new Single();
     atMost.at((atMost.core.deadline ?? 0) + 250);
     expect(atMost.state.clockAnomalies).toBe(0);
@@ -116,7 +116,7 @@ describe('an input far later than its deadline', () => {
     expect(more.events).toEqual([{ kind: 'clock-anomaly', anomaly: 'gap', byMs: 251 }]);
   });
 
-  test('does not campaign on the spot: the leader’s heartbeats may be waiting to be read', () => {
+  test("does not start a campaign, because the leader's heartbeats may still be waiting to be read", () => {
     const n1 = new Single();
     n1.at((n1.core.deadline ?? 0) + 5000);
     expect(n1.state.role).toBe('follower');
@@ -133,13 +133,13 @@ describe('an input far later than its deadline', () => {
     expect(n1.state.hardState.term).toBe(1);
   });
 
-  test('leaves a leader as much time to hear a quorum as it had before', () => {
+  test('does not count against the time that a leader has to reach a quorum', () => {
     const n1 = new Single().lead();
     n1.hear('n2', answer(1));
     n1.at(n1.now + 100 + 10_000);
     expect(n1.state.clockAnomalies).toBe(1);
     expect(n1.said().map(({ kind }) => kind)).toContain('Heartbeat');
-    // Of its 500 ms it had used 100.
+    // The leader had used 100 ms of its 500 ms before the gap.
     const back = n1.now;
     for (let time = 100; time < 400; time += 100) n1.at(back + time);
     n1.at(back + 399);
@@ -148,7 +148,7 @@ describe('an input far later than its deadline', () => {
     expect(n1.state.role).toBe('follower');
   });
 
-  test('and answers that waited meanwhile prove what they would have proven', () => {
+  test('still counts a delayed heartbeat response as contact at the time when its round was sent', () => {
     const n1 = new Single().lead();
     const sentAt = n1.state.rounds.at(-1)?.sentAt;
     n1.now += 10_000;
@@ -156,14 +156,14 @@ describe('an input far later than its deadline', () => {
     expect(n1.state.quorumConfirmedAt).toBe(sentAt);
   });
 
-  test('lets nobody lead for ever who is cut off and gets a turn only now and then', () => {
+  test('does not keep an isolated leader in place indefinitely if it happens repeatedly', () => {
     const n1 = new Single().lead();
     let turns = 0;
     for (; n1.state.role === 'leader' && turns < 1000; turns += 1) n1.at(n1.now + 400);
     expect(turns).toBe(5);
   });
 
-  test('nor deposes one that gets its turns as rarely, and is answered', () => {
+  test('does not depose a leader whose followers respond, even if it happens repeatedly', () => {
     const n1 = new Single().lead();
     for (let turn = 0; turn < 100; turn += 1) {
       const { lastRound } = n1.state;
@@ -175,8 +175,8 @@ describe('an input far later than its deadline', () => {
   });
 });
 
-describe('clocks that part', () => {
-  test('by more than clockGapMs make a leader prove itself again, by a round that is sent from now on', () => {
+describe('a divergence between the wall clock and the monotonic clock', () => {
+  test('above clockGapMs makes a leader confirm its quorum again with a new heartbeat round', () => {
     const n1 = new Single().lead();
     const before = n1.state.lastRound;
     n1.core.clocksParted(n1.now, 251);
@@ -189,7 +189,7 @@ describe('clocks that part', () => {
     expect(n1.state.quorumConfirmedAt).toBe(n1.now);
   });
 
-  test('by less make all that is proven older by as much', () => {
+  test("below clockGapMs ages the leader's contact times, lease and staleness bound by that amount", () => {
     const n1 = new Single({ options: { clockDriftMaxRatio: 0.1 } }).lead();
     n1.hear('n2', answer(1, 2));
     for (const index of [1, 2]) {
@@ -204,12 +204,12 @@ describe('clocks that part', () => {
     expect(n1.core.staleness(now)).toBe(250);
     expect(n1.state.quorumConfirmedAt).toBe(now - 250);
     expect(n1.state.progress[0]).toMatchObject({ contactAt: now - 250, promisedUntil: now + 450 - 250 });
-    // And what the answer to a round sent before them is going to prove.
+    // The same shift applies to a later response to a round that was sent before the divergence.
     n1.hear('n3', answer(2, 2));
     expect(n1.state.progress[1]).toMatchObject({ contactAt: now - 250 });
   });
 
-  test('make a follower’s stamps older that come back', () => {
+  test("ages the follower's timestamps that the leader echoes afterwards", () => {
     const n1 = new Single();
     n1.now = 1000;
     n1.hear('n2', heartbeat);
@@ -220,7 +220,7 @@ describe('clocks that part', () => {
     n1.hear('n2', { ...heartbeat, round: 3, freshness: { boot: 1, stamp: 1200, index: 0 } });
     expect(n1.core.staleness(1010)).toBe(10);
   });
-  test('and a leader that nobody answers then steps down within an election timeout', () => {
+  test('makes a leader step down within an election timeout if no follower responds', () => {
     const n1 = new Single().lead();
     n1.core.clocksParted(n1.now, 700);
     const from = n1.now;
@@ -231,7 +231,7 @@ describe('clocks that part', () => {
     expect(n1.state.clockAnomalies).toBe(1);
   });
 
-  test('does not silence a single voter', () => {
+  test('does not keep a sole voter from becoming leader', () => {
     const n1 = new Single({ configuration: votersOf('n1') });
     n1.core.clocksParted(0, 9000);
     n1.persistAll();

@@ -9,19 +9,24 @@ import type { FakeDisk } from './fake-disk.ts';
 import { clusterId, group, logOf, replica, votersOf } from './sample-log.ts';
 import type { Link } from './trace-words.ts';
 
-/** The log a replica of a trace starts with: entry 1 is the configuration, each entry has the given term. */
+/** The initial log of a replica in a trace, as the term of each entry. Entry 1 is the configuration. */
 export interface GivenLog {
   readonly id: string;
   readonly terms: readonly Term[];
-  /** The term in its hard state; null for that of its last entry. */
+  /** The term in the replica's hard state, or null to use the term of its last entry. */
   readonly term: Term | null;
 }
 
 const votes = ['RequestPreVote', 'PreVoteResponse', 'RequestVote', 'VoteResponse'];
 
-/** The cluster of bare cores with a network that loses, holds, repeats and parts what is under way. */
+/**
+ * The cluster that traces run on. Its network can drop, hold back, duplicate and partition messages in
+ * flight.
+ */
 export class TraceCluster extends Cluster {
-  /** What happened to a message on its way, one line each. */
+  /**
+   * Called with one line of output when a message is dropped, held, lost or queued, and for each JoinRequest.
+   */
   onTold: (line: string) => void = () => {};
   #held: Envelope[] = [];
   #sides: readonly (readonly string[])[] = [];
@@ -29,16 +34,17 @@ export class TraceCluster extends Cluster {
   readonly #copies = new Map<string, FakeDisk>();
 
   constructor(
-    founders: readonly string[],
+    initialVoters: readonly string[],
     newcomers: readonly string[],
     options: Partial<RaftOptions>,
     logs: readonly GivenLog[],
     priorities: ReadonlyMap<string, number> = new Map(),
   ) {
-    const configuration = votersOf(...founders);
-    const stranger = logs.find(({ id }) => !founders.includes(id));
-    if (stranger !== undefined) throw new Error(`${stranger.id} is no founder, so it starts with no log`);
-    super([...founders, ...newcomers], {
+    const configuration = votersOf(...initialVoters);
+    const stranger = logs.find(({ id }) => !initialVoters.includes(id));
+    if (stranger !== undefined)
+      throw new Error(`${stranger.id} is not an initial voter, so it cannot have an initial log`);
+    super([...initialVoters, ...newcomers], {
       options,
       optionsOf: (id) => {
         const electionPriority = priorities.get(id);
@@ -53,12 +59,15 @@ export class TraceCluster extends Cluster {
     });
   }
 
-  /** As that does, but an answer to a request to join is for whoever embeds the core. */
+  /**
+   * Delivers a message as `Cluster` does, but discards a JoinAnswer, which the node handles and the core does
+   * not.
+   */
   override deliver(envelope: Envelope): void {
     const { to, message } = envelope;
     const isDown = this.replica(to.id).core === null;
-    if (this.paused.has(to.id)) this.onTold(`waits for ${to.id}: ${describeEnvelope(envelope)}`);
-    if (isDown) this.onTold(`lost, since ${to.id} is down: ${describeEnvelope(envelope)}`);
+    if (this.paused.has(to.id)) this.onTold(`queued for paused ${to.id}: ${describeEnvelope(envelope)}`);
+    if (isDown) this.onTold(`lost because ${to.id} is down: ${describeEnvelope(envelope)}`);
     if (message.kind !== 'JoinAnswer') super.deliver(envelope);
     else this.network = this.network.filter((other) => other !== envelope);
   }
@@ -67,13 +76,13 @@ export class TraceCluster extends Cluster {
     this.#sideOf(from.id) === this.#sideOf(to.id) &&
     !this.#cuts.some((link) => link.from === from.id && link.to === to.id);
 
-  /** Whoever is named nowhere is on one more side. */
+  /** Partitions the network into the given sides. All replicas that are not listed form one more side. */
   partition(sides: readonly (readonly string[])[]): void {
     for (const id of sides.flat()) this.replica(id);
     this.#sides = sides;
   }
 
-  /** Nothing passes there any more, one way. */
+  /** Blocks all messages on a link, in one direction. */
   cut(link: Link): void {
     for (const id of [link.from, link.to]) this.replica(id);
     this.#cuts.push(link);
@@ -84,15 +93,15 @@ export class TraceCluster extends Cluster {
     this.#cuts.length = 0;
   }
 
-  /** Time passes for `id` alone until it has won, and only messages about votes arrive. */
+  /** Ticks only the replica `id` until it wins an election. Only vote and pre-vote messages are delivered. */
   electByVotes(id: string): void {
-    if (this.core(id).state.role === 'leader') throw new Error(`${id} leads already`);
+    if (this.core(id).state.role === 'leader') throw new Error(`${id} is already the leader`);
     for (let attempt = 0; attempt < 20; attempt += 1) {
       if (this.core(id).state.role === 'leader') return;
       this.fire(id);
       for (let next = this.#nextVote(); next !== undefined; next = this.#nextVote()) this.#arrive(next);
     }
-    throw new Error(`${id} does not become leader`);
+    throw new Error(`${id} did not become leader`);
   }
 
   deliverAll(link: Link): void {
@@ -107,33 +116,36 @@ export class TraceCluster extends Cluster {
     for (const envelope of this.#on(link, this.network)) this.#held.push(this.#take(envelope, 'held'));
   }
 
-  /** What was held arrives now. */
+  /** Delivers the messages that were held back on this link. */
   release(link: Link): void {
     const released = this.#on(link, this.#held);
     this.#held = this.#held.filter((envelope) => !released.includes(envelope));
     for (const envelope of released) this.#arrive(envelope);
   }
 
-  /** A copy arrives; the message itself stays under way. */
+  /** Delivers a copy of each message on this link, and leaves the originals in flight. */
   duplicate(link: Link): void {
     for (const envelope of this.#on(link, this.network)) this.#arrive({ ...envelope });
   }
 
-  /** `life` 1 is the first disk of `id`, 2 the one after it was emptied; whoever runs on it asks. */
+  /**
+   * Sends a JoinRequest from `id` to `to`. `as.generation` selects the sender's incarnation: 1 for its first
+   * disk, 2 for the disk after one wipe, or null for its current disk.
+   */
   askToJoin(
     id: string,
     to: string,
-    as: { readonly life: number | null; readonly address: string | null },
+    as: { readonly generation: number | null; readonly address: string | null },
   ): void {
     const { core, disk } = this.replica(id);
-    const life = as.life ?? disk.life;
-    const running = life === disk.life ? core : null;
-    if (as.life === null && core === null) throw new Error(`${id} is down`);
+    const generation = as.generation ?? disk.generation;
+    const running = generation === disk.generation ? core : null;
+    if (as.generation === null && core === null) throw new Error(`${id} is down`);
     const lastLogIndex = running?.state.log.lastIndex ?? 0;
     const envelope: Envelope = {
       clusterId: lastLogIndex > 0 ? clusterId : null,
       group,
-      from: running?.state.self ?? replica(id, 1, life),
+      from: running?.state.self ?? replica(id, 1, generation),
       to: { id: this.replica(to).id, incarnation: null },
       message: { kind: 'JoinRequest', address: as.address ?? `${id}:1`, metadata: {}, lastLogIndex },
     };
@@ -141,13 +153,13 @@ export class TraceCluster extends Cluster {
     this.onTold(describeEnvelope(envelope));
   }
 
-  /** The pair that runs on the present disk of `id`. */
+  /** Returns the member (id, incarnation and address) for the current disk of `id`. */
   memberOf(id: string): Member {
     const { disk } = this.replica(id);
-    return { id, incarnation: replica(id, 1, disk.life).incarnation, address: `${id}:1` };
+    return { id, incarnation: replica(id, 1, disk.generation).incarnation, address: `${id}:1` };
   }
 
-  /** Its clock reads so much less from now on, and it sees that. */
+  /** Steps the replica's clock back by `byMs`, and ticks the core so that it detects the step. */
   setClockBack(id: string, byMs: number): void {
     this.setClock(id, { byMs: -byMs });
     const target = this.replica(id);
@@ -169,7 +181,7 @@ export class TraceCluster extends Cluster {
     this.#copies.set(id, structuredClone(this.replica(id).disk));
   }
 
-  /** The process dies and comes back on the copy of its disk. */
+  /** Crashes the replica and restarts it from the copy made by `copyDisk`. */
   rollBackDisk(id: string): void {
     const copy = this.#copies.get(id);
     if (copy === undefined) throw new Error(`the disk of ${id} was not copied`);
@@ -191,7 +203,7 @@ export class TraceCluster extends Cluster {
     if (speed === 'quick') this.applyOne(id);
   }
 
-  /** A range of entries, or a snapshot, whichever its state machine was given. */
+  /** Completes the state machine's pending work: one range of entries or one snapshot. */
   applyOne(id: string): void {
     const target = this.replica(id);
     this.finishApply(target);
@@ -199,7 +211,7 @@ export class TraceCluster extends Cluster {
     this.drain(target);
   }
 
-  /** Chunks of a snapshot that were handed to the disk are written. */
+  /** Writes up to `count` pending snapshot chunks to the replica's disk. */
   doChunks(id: string, count = Number.POSITIVE_INFINITY): void {
     const target = this.replica(id);
     for (let done = 0; done < count && target.disk.chunks.length > 0; done += 1) {
@@ -208,7 +220,7 @@ export class TraceCluster extends Cluster {
     }
   }
 
-  /** What the core asked its disk for, entries or bytes of a snapshot, is read. */
+  /** Completes all pending disk reads of log entries and snapshot data. */
   doLoads(id: string): void {
     const target = this.replica(id);
     while (target.loads.length + target.snapshotLoads.length > 0) {
@@ -222,7 +234,7 @@ export class TraceCluster extends Cluster {
     return this.network.map(describeEnvelope);
   }
 
-  /** The terms of its log, entry by entry, and how far it is known to be committed. */
+  /** Formats the term of each entry in the replica's log, followed by its commit index. */
   termsOf({ core, disk }: FakeReplica): string {
     const before = (index: Index, term: Term): string[] => (index > 0 ? [`(${index}/${term})`] : []);
     if (core === null) {

@@ -15,12 +15,14 @@ export interface Stage {
   readonly teller: TraceTeller;
 }
 
-/** Aloud: messages and all. Quietly: what is different at the end. */
-export type Voice = 'aloud' | 'quietly';
+/**
+ * How much a command prints: every step and message (`verbose`), or only events and final changes (`brief`).
+ */
+export type Voice = 'verbose' | 'brief';
 
 export interface Command {
   readonly voice: Voice;
-  /** How many plain words follow, at least and at most. */
+  /** The minimum and maximum number of positional arguments. */
   readonly takes: readonly [least: number, most: number];
   readonly named?: readonly string[];
   readonly run: (stage: Stage, words: Words) => void;
@@ -28,52 +30,52 @@ export interface Command {
 
 const any = Number.POSITIVE_INFINITY;
 
-/** What a trace may ask for; traces/README.md says what each means. */
+/** The commands that a trace can use. traces/README.md documents each of them. */
 export const commands: Readonly<Record<string, Command>> = {
-  elect: ofReplica('quietly', (cluster, id) => cluster.electByVotes(id)),
-  tick: ofReplica('aloud', (cluster, id) => cluster.fire(id)),
-  crash: ofReplica('quietly', (cluster, id) => cluster.crashRunning(id)),
-  restart: ofReplica('quietly', (cluster, id) => cluster.restart(id)),
-  wipe: ofReplica('quietly', (cluster, id) => cluster.wipe(id)),
-  copy: ofReplica('aloud', (cluster, id) => cluster.copyDisk(id)),
-  rollback: ofReplica('aloud', (cluster, id) => cluster.rollBackDisk(id)),
-  apply: ofReplica('aloud', (cluster, id) => cluster.applyOne(id)),
-  load: ofReplica('aloud', (cluster, id) => cluster.doLoads(id)),
+  elect: ofReplica('brief', (cluster, id) => cluster.electByVotes(id)),
+  tick: ofReplica('verbose', (cluster, id) => cluster.fire(id)),
+  crash: ofReplica('brief', (cluster, id) => cluster.crashRunning(id)),
+  restart: ofReplica('brief', (cluster, id) => cluster.restart(id)),
+  wipe: ofReplica('brief', (cluster, id) => cluster.wipe(id)),
+  copy: ofReplica('verbose', (cluster, id) => cluster.copyDisk(id)),
+  rollback: ofReplica('verbose', (cluster, id) => cluster.rollBackDisk(id)),
+  apply: ofReplica('verbose', (cluster, id) => cluster.applyOne(id)),
+  load: ofReplica('verbose', (cluster, id) => cluster.doLoads(id)),
 
   persist: ofReplicaAndCount((cluster, id, count) => cluster.persist(id, count)),
   chunk: ofReplicaAndCount((cluster, id, count) => cluster.doChunks(id, count)),
   disk: ofReplicaAndSpeed((cluster, id, speed) => cluster.setDisk(id, speed)),
   applying: ofReplicaAndSpeed((cluster, id, speed) => cluster.setApplying(id, speed)),
 
-  deliver: ofLinks('aloud', (cluster, link) => cluster.deliverAll(link)),
-  drop: ofLinks('quietly', (cluster, link) => cluster.drop(link)),
-  hold: ofLinks('aloud', (cluster, link) => cluster.hold(link)),
-  release: ofLinks('aloud', (cluster, link) => cluster.release(link)),
-  duplicate: ofLinks('aloud', (cluster, link) => cluster.duplicate(link)),
+  deliver: ofLinks('verbose', (cluster, link) => cluster.deliverAll(link)),
+  drop: ofLinks('brief', (cluster, link) => cluster.drop(link)),
+  hold: ofLinks('verbose', (cluster, link) => cluster.hold(link)),
+  release: ofLinks('verbose', (cluster, link) => cluster.release(link)),
+  duplicate: ofLinks('verbose', (cluster, link) => cluster.duplicate(link)),
 
-  settle: { voice: 'quietly', takes: [0, 0], run: ({ cluster }) => cluster.settle(cluster.passes) },
+  settle: { voice: 'brief', takes: [0, 0], run: ({ cluster }) => cluster.settle(cluster.passes) },
   run: {
-    voice: 'quietly',
+    voice: 'brief',
     takes: [1, 1],
     run: ({ cluster }, { plain }) => cluster.run(wholeNumber(plain[0]), cluster.passes),
   },
   wait: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 1],
     run: ({ cluster }, { plain }) => {
       cluster.now += wholeNumber(plain[0]);
     },
   },
   partition: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, any],
     run: ({ cluster }, { plain }) => cluster.partition(plain.map((side) => side.split(','))),
   },
-  cut: ofLinks('aloud', (cluster, link) => cluster.cut(link)),
-  heal: { voice: 'aloud', takes: [0, 0], run: ({ cluster }) => cluster.mend() },
+  cut: ofLinks('verbose', (cluster, link) => cluster.cut(link)),
+  heal: { voice: 'verbose', takes: [0, 0], run: ({ cluster }) => cluster.mend() },
 
   propose: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [2, any],
     run: ({ cluster, teller }, { plain: [id = '', ...texts] }) => {
       const result = cluster.propose(id, ...texts);
@@ -83,7 +85,7 @@ export const commands: Readonly<Record<string, Command>> = {
     },
   },
   read: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 3],
     run: ({ cluster, teller }, { plain: [id = '', ...how] }) => {
       const lease = how.includes('lease');
@@ -91,26 +93,26 @@ export const commands: Readonly<Record<string, Command>> = {
       const before = cluster.replica(id).reads.length;
       const { boot, sequence } = cluster.read(id, { lease, count: wholeNumber(count) });
       if (cluster.replica(id).reads.length === before)
-        teller.say(`${id} has to wait for read ${boot}.${sequence}`);
+        teller.say(`${id} read ${boot}.${sequence} is pending`);
     },
   },
   staleness: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 1],
     run: ({ cluster, teller }, { plain: [id = ''] }) => {
       const ms = cluster.staleness(id);
-      teller.say(ms === null ? `${id} cannot tell how stale it is` : `${id} is at most ${ms} ms stale`);
+      teller.say(ms === null ? `${id} has no staleness bound` : `${id} is at most ${ms} ms stale`);
     },
   },
   transfer: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 2],
     run: ({ cluster, teller }, { plain: [id = '', to] }) => {
       tellRefusal(teller, id, cluster.transfer(id, to ?? null));
     },
   },
   stepdown: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 1],
     run: ({ cluster, teller }, { plain: [id = ''] }) => {
       const result = cluster.stepDown(id);
@@ -118,24 +120,24 @@ export const commands: Readonly<Record<string, Command>> = {
     },
   },
   stall: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [2, 2],
     run: ({ cluster }, { plain: [id = '', what] }) => cluster.stall(id, stalledOf(what)),
   },
   answered: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [2, 2],
     run: ({ cluster }, { plain: [id = '', what] }) => cluster.answer(id, stalledOf(what)),
   },
-  pause: ofReplica('aloud', (cluster, id) => cluster.pause(id)),
-  resume: ofReplica('aloud', (cluster, id) => cluster.resume(id)),
+  pause: ofReplica('verbose', (cluster, id) => cluster.pause(id)),
+  resume: ofReplica('verbose', (cluster, id) => cluster.resume(id)),
   clockback: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [2, 2],
     run: ({ cluster }, { plain: [id = '', byMs] }) => cluster.setClockBack(id, wholeNumber(byMs)),
   },
   change: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 1],
     named: ['expected', 'add', 'learner', 'promote', 'demote', 'remove', 'replace', 'move'],
     run: ({ cluster, teller }, { plain: [id = ''], named }) => {
@@ -146,7 +148,7 @@ export const commands: Readonly<Record<string, Command>> = {
     },
   },
   abort: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 1],
     run: ({ cluster, teller }, { plain: [id = ''] }) => {
       tellRefusal(teller, id, cluster.core(id).abortMembership(cluster.now));
@@ -154,16 +156,16 @@ export const commands: Readonly<Record<string, Command>> = {
     },
   },
   join: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [2, 2],
-    named: ['life', 'address'],
+    named: ['generation', 'address'],
     run: ({ cluster }, { plain: [id = '', to = ''], named }) => {
-      const life = named.has('life') ? wholeNumber(named.get('life')?.[0]) : null;
-      cluster.askToJoin(id, to, { life, address: named.get('address')?.[0] ?? null });
+      const generation = named.has('generation') ? wholeNumber(named.get('generation')?.[0]) : null;
+      cluster.askToJoin(id, to, { generation, address: named.get('address')?.[0] ?? null });
     },
   },
   snapshot: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 1],
     named: ['keep'],
     run: ({ cluster }, { plain: [id = ''], named }) => {
@@ -171,7 +173,7 @@ export const commands: Readonly<Record<string, Command>> = {
     },
   },
   show: {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 2],
     run: ({ cluster, teller }, { plain }) => {
       for (const line of shown(cluster, plain)) teller.say(line);
@@ -187,7 +189,7 @@ function ofReplicaAndCount(
   run: (cluster: TraceCluster, id: string, count: number | undefined) => void,
 ): Command {
   return {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [1, 2],
     run: ({ cluster }, { plain: [id = '', count] }) =>
       run(cluster, id, count === undefined ? undefined : wholeNumber(count)),
@@ -198,10 +200,10 @@ function ofReplicaAndSpeed(
   run: (cluster: TraceCluster, id: string, speed: 'slow' | 'quick') => void,
 ): Command {
   return {
-    voice: 'aloud',
+    voice: 'verbose',
     takes: [2, 2],
     run: ({ cluster }, { plain: [id = '', speed] }) => {
-      if (speed !== 'slow' && speed !== 'quick') throw new Error('it is slow or quick');
+      if (speed !== 'slow' && speed !== 'quick') throw new Error('expected slow or quick');
       run(cluster, id, speed);
     },
   };
@@ -218,7 +220,7 @@ function ofLinks(voice: Voice, run: (cluster: TraceCluster, link: Link) => void)
 }
 
 function stalledOf(word: string | undefined): Stalled {
-  if (word !== 'storage' && word !== 'state-machine') throw new Error('it is storage or state-machine');
+  if (word !== 'storage' && word !== 'state-machine') throw new Error('expected storage or state-machine');
   return word;
 }
 
@@ -232,7 +234,10 @@ function tellRefusal(
   if (!result.accepted) teller.say(`${id} refuses: ${result.reason} (${result.why})`);
 }
 
-/** `add`, `learner`, `promote`, `demote` and `remove` name replicas; `replace=S3:S4`; `move=S3:newhost:1`. */
+/**
+ * Builds a membership change from a command's named arguments. `add`, `learner`, `promote`, `demote` and
+ * `remove` list replicas. The other two are written `replace=S3:S4` and `move=S3:newhost:1`.
+ */
 function changeOf(cluster: TraceCluster, named: Words['named']): MembershipChange {
   const list = (name: string): readonly string[] => named.get(name) ?? [];
   const member = (id: string): Member => cluster.memberOf(id);
@@ -278,7 +283,10 @@ function shown(cluster: TraceCluster, [what = '', id = '']: readonly string[]): 
   }
 }
 
-/** What its names do not tell of a configuration: emptied disks, and other addresses than at first. */
+/**
+ * Formats the details of a configuration that member ids do not show: new and retired incarnations, and
+ * changed addresses.
+ */
 function laterLives(configuration: Configuration): string {
   const all = members(configuration);
   const lives = all.filter(({ id, incarnation }) => incarnation !== pairOf(id).incarnation);

@@ -11,14 +11,14 @@ interface Setup {
 }
 
 /**
- * Does what the commands of one trace say to bare cores, and tells what came of it. The commands are listed
- * in traces/README.md.
+ * Executes the commands of one trace on a cluster of Raft cores, and returns their output. The commands are
+ * listed in traces/README.md.
  */
 export class TraceDriver {
   #setup: Setup | null = null;
   #running: Stage | null = null;
 
-  /** @returns what changed, one line each. */
+  /** Executes one command, and returns the lines that describe what changed. */
   tell(command: string): string[] {
     const words = wordsOf(command);
     if (words.verb === 'cluster') {
@@ -27,13 +27,14 @@ export class TraceDriver {
       return [];
     }
     if (words.verb === 'log') {
-      if (this.#setup === null || this.#running !== null) throw new Error('a log is given with its cluster');
+      if (this.#setup === null || this.#running !== null)
+        throw new Error('log must come directly after cluster');
       this.#setup.logs.push(words);
       return [];
     }
     const stage = this.#begun();
     const spoken = words.plain.at(-1);
-    const voice = spoken === 'aloud' || spoken === 'quietly' ? spoken : null;
+    const voice = spoken === 'verbose' || spoken === 'brief' ? spoken : null;
     const plain = voice === null ? words.plain : words.plain.slice(0, -1);
     const asked = commandOf({ ...words, plain });
     stage.teller.begin(voice ?? asked.voice);
@@ -43,7 +44,7 @@ export class TraceDriver {
 
   #begun(): Stage {
     if (this.#running !== null) return this.#running;
-    if (this.#setup === null) throw new Error('there is no cluster yet');
+    if (this.#setup === null) throw new Error('no cluster has been defined yet');
     const { words, logs } = this.#setup;
     const { newcomers = [], priority = [], ...options } = Object.fromEntries(words.named);
     const cluster = new TraceCluster(
@@ -67,7 +68,7 @@ export class TraceDriver {
   }
 }
 
-/** `S1:50` */
+/** Parses an election priority written as `S1:50`. */
 function prioritiesOf(pair: string): [string, number] {
   const [id = '', priority] = pair.split(':');
   return [id, wholeNumber(priority)];
@@ -75,10 +76,11 @@ function prioritiesOf(pair: string): [string, number] {
 
 function commandOf({ verb, plain, named }: Words): Command {
   const command = Object.hasOwn(commands, verb) ? commands[verb] : undefined;
-  if (command === undefined) throw new Error('there is no such command');
+  if (command === undefined) throw new Error('unknown command');
   const [least, most] = command.takes;
-  if (plain.length < least || plain.length > most) throw new Error(`${plain.length} words after ${verb}`);
+  if (plain.length < least || plain.length > most)
+    throw new Error(`wrong number of arguments for ${verb}: ${plain.length}`);
   const unknown = [...named.keys()].find((name) => !command.named?.includes(name));
-  if (unknown !== undefined) throw new Error(`${verb} takes no ${unknown}`);
+  if (unknown !== undefined) throw new Error(`${verb} has no argument ${unknown}`);
   return command;
 }

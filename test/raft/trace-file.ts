@@ -1,6 +1,6 @@
 /**
- * A trace is a story of a cluster as plain text: blocks parted by blank lines, each with its narration, its
- * commands, and what changed since.
+ * One block of a trace. A trace is a cluster test written as plain text, in blocks separated by blank lines.
+ * Each block has comment lines (the narration), commands, and the output of those commands.
  *
  *     # S3 misses entry 5, so it commits on S1 and S2 alone.
  *     drop S1->S3
@@ -9,8 +9,8 @@
  *     S2->S1 AppendEntriesResponse term=1 accepted matchIndex=5 verifiedIndex=5
  *     S1 commitIndex 4 -> 5
  *
- * The format is after the idea of etcd's `testdata`. What is below the `----` is written by the runner; a
- * person reads it and judges whether it is what Raft does.
+ * The format is modelled on etcd's `testdata`. The test runner generates the output below `----`, and the
+ * author of the trace checks that it is correct Raft behaviour.
  */
 export interface TraceBlock {
   readonly narration: readonly string[];
@@ -20,18 +20,18 @@ export interface TraceBlock {
 
 export interface TraceCommand {
   readonly text: string;
-  /** Counted from 1, for mistakes to name. */
+  /** The 1-based line number, for error messages. */
   readonly line: number;
 }
 
 const divider = '----';
-/** What a block says in which nothing changed. */
+/** The output of a block whose commands changed nothing. */
 export const nothingChanged = 'ok';
 
 export class TraceMistake extends Error {
   constructor(file: string, line: number, what: string) {
     super(`${file}:${line}: ${what}`);
-    this.name = 'TraceMistake';
+    this.name = 'TraceError';
   }
 }
 
@@ -57,7 +57,7 @@ export function parseTrace(file: string, text: string): TraceBlock[] {
       else commands.push({ text: line, line: at });
     }
     if (divided && commands.length === 0) {
-      throw new TraceMistake(file, at, `nothing is asked for above this ${divider}`);
+      throw new TraceMistake(file, at, `no command above this ${divider}`);
     }
     blocks.push({ narration, commands, output });
   }
@@ -72,7 +72,10 @@ export function printTrace(blocks: readonly TraceBlock[]): string {
   return `${texts.join('\n\n')}\n`;
 }
 
-/** The same story with what happens now. `tell` does one command and returns what there is to say. */
+/**
+ * Runs the commands of a trace, and returns its blocks with fresh output. `execute` runs one command and
+ * returns its output lines.
+ */
 export function replay(
   file: string,
   blocks: readonly TraceBlock[],

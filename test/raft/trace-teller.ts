@@ -4,7 +4,7 @@ import type { RaftEvent } from '../../src/raft/event.ts';
 import type { Envelope } from '../../src/raft/message.ts';
 import type { FakeReplica } from './cluster.ts';
 
-/** The cursors of one replica that a story is about, as words. */
+/** The fields of a replica's state that a trace reports, formatted as strings. */
 interface View {
   readonly role: string;
   readonly term: string;
@@ -17,9 +17,9 @@ interface View {
 }
 
 /**
- * Listens to a cluster and tells what changed, in one of two voices. Aloud: every step of every core, its
- * messages included. Quietly: only what is different at the end, replicas to which the same happened in one
- * line, and the events on the way.
+ * Observes a cluster and prints what changed. In verbose mode it prints every step of every core, including
+ * its messages. In brief mode it prints only the events and the final differences, and puts replicas with the
+ * same change on one line.
  */
 export class TraceTeller {
   readonly #replicas: readonly FakeReplica[];
@@ -27,7 +27,9 @@ export class TraceTeller {
   #heard: Map<FakeReplica, number>;
   #aloud = true;
   #lines: string[] = [];
-  /** Who experienced an event, by its text, in the order of the first to do so. */
+  /**
+   * The ids of the replicas that emitted each event, keyed by the event's text, in order of first occurrence.
+   */
   #events = new Map<string, string[]>();
   #sent: Envelope[] = [];
   #granted: ReadGrantedEffect[] = [];
@@ -38,8 +40,8 @@ export class TraceTeller {
     this.#heard = new Map(replicas.map((replica) => [replica, replica.events.length]));
   }
 
-  begin(voice: 'aloud' | 'quietly'): void {
-    this.#aloud = voice === 'aloud';
+  begin(voice: 'verbose' | 'brief'): void {
+    this.#aloud = voice === 'verbose';
     this.#lines = [];
     this.#events = new Map();
     this.#sent = [];
@@ -63,7 +65,7 @@ export class TraceTeller {
     this.#lines.push(line);
   }
 
-  /** What became of a message on its way. */
+  /** Prints a line only in verbose mode, such as a note that a message was dropped. */
   sayAloud(line: string): void {
     if (this.#aloud) this.#lines.push(line);
   }
@@ -76,7 +78,7 @@ export class TraceTeller {
     this.#granted.push(read);
   }
 
-  /** One core was drained. */
+  /** Records or prints the events, state changes and messages of a core whose effects were just drained. */
   onStep(replica: FakeReplica): void {
     const events = replica.events.slice(this.#heard.get(replica) ?? 0);
     this.#heard.set(replica, replica.events.length);
@@ -139,14 +141,17 @@ function look({ core, disk, appliesAtOnce }: FakeReplica): View {
     votedFor: hardState.votedFor?.id ?? 'none',
     leader: leader?.id ?? 'none',
     last: `${log.lastIndex}/${log.runs.at(-1)?.term ?? log.floorTerm}`,
-    // Where the disk is quick there is nothing to tell: it follows the log within the step.
+    // A quick disk catches up with the log within the step, so its durable index is not printed.
     durable: disk.persistsAtOnce ? '' : String(durable.index),
     commitIndex: String(commitIndex),
     appliedIndex: appliesAtOnce ? '' : String(appliedIndex),
   };
 }
 
-/** A leader knows itself; a vote is gone with its term; a process that comes or goes is told by its role. */
+/**
+ * Returns whether a changed field can be omitted: a leader is its own leader, a new term clears the vote, and
+ * for a crashed replica only the role is printed.
+ */
 function isImplied(name: keyof View, after: View): boolean {
   if (after.role === 'down') return name !== 'role';
   if (name === 'leader') return after.role === 'leader';
@@ -154,14 +159,17 @@ function isImplied(name: keyof View, after: View): boolean {
   return after[name] === '';
 }
 
-/** Why a replica gave up what it was. That one campaigns or wins is told by what it does. */
+/**
+ * Returns the reason why a replica became a follower, or '' for other role changes, which its messages
+ * explain.
+ */
 function whyFollower(replica: FakeReplica, before: View, after: View): string {
   if (after.role !== 'follower' || before.role === 'down') return '';
   const last = replica.events.findLast((event) => event.kind === 'role-changed');
   return last === undefined || last.role !== 'follower' ? '' : ` (${last.reason})`;
 }
 
-/** Roles, leaders and commit indexes are told as cursors. */
+/** Returns false for role, leader and commit events, which are already printed as state changes. */
 function isWorthTelling({ kind }: RaftEvent): boolean {
   return kind !== 'role-changed' && kind !== 'leader-changed' && kind !== 'commit-advanced';
 }

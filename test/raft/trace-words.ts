@@ -1,7 +1,10 @@
 import type { RaftOptions } from '../../src/raft/options.ts';
 import { defaultRaftOptions } from '../../src/raft/options.ts';
 
-/** One command of a trace, taken apart: `change S1 add=S4,S5` has the verb, one plain word, one named list. */
+/**
+ * A parsed trace command. For example, `change S1 add=S4,S5` has the verb `change`, the positional argument
+ * `S1` and the named list `add`.
+ */
 export interface Words {
   readonly verb: string;
   readonly plain: readonly string[];
@@ -21,7 +24,10 @@ export function wordsOf(command: string): Words {
   return { verb, plain, named };
 }
 
-/** `S1->S3`, `S1->S3:AppendEntries`, and with `#1` only the oldest of these. */
+/**
+ * Selects messages in flight: `S1->S3` selects all on that link, `S1->S3:AppendEntries` those of one kind,
+ * and the suffix `#1` only the oldest one.
+ */
 export interface Link {
   readonly from: string;
   readonly to: string;
@@ -31,7 +37,7 @@ export interface Link {
 
 export function linkOf(word: string): Link {
   const parts = /^([^\s:]+)->([^\s:#]+)(?::(\w+))?(?:#(\d+))?$/.exec(word);
-  if (parts === null) throw new Error(`${word} is no link; write S1->S2 or S1->S2:AppendEntries`);
+  if (parts === null) throw new Error(`${word} is not a link; write S1->S2 or S1->S2:AppendEntries`);
   return {
     from: parts[1] ?? '',
     to: parts[2] ?? '',
@@ -41,20 +47,21 @@ export function linkOf(word: string): Link {
 }
 
 export function wholeNumber(word: string | undefined): number {
-  if (word === undefined || !/^\d+$/.test(word)) throw new Error(`${word ?? 'nothing'} is no whole number`);
+  if (word === undefined || !/^\d+$/.test(word))
+    throw new Error(`expected a non-negative integer, got ${word ?? 'nothing'}`);
   return Number(word);
 }
 
 export function optionsOf(named: ReadonlyMap<string, readonly string[]>): Partial<RaftOptions> {
   const options: Record<string, number | boolean | string> = {};
   for (const [name, [value = '']] of named) {
-    if (!(name in defaultRaftOptions)) throw new Error(`there is no option ${name}`);
+    if (!(name in defaultRaftOptions)) throw new Error(`unknown option ${name}`);
     const byDefault = defaultRaftOptions[name as keyof RaftOptions];
     if (byDefault === null) options[name] = Number(value);
     else if (typeof byDefault === 'number') options[name] = wholeNumber(value);
     else if (typeof byDefault === 'string') options[name] = value;
     else if (value === 'on' || value === 'off') options[name] = value === 'on';
-    else throw new Error(`${name} is on or off, not ${value}`);
+    else throw new Error(`${name} must be on or off, not ${value}`);
   }
   return options;
 }

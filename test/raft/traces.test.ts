@@ -16,7 +16,7 @@ function play(file: string, text: string): string {
 describe('traces', () => {
   const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 
-  test('there are stories to tell', () => {
+  test('the folder contains at least 25 traces', () => {
     expect(files.length).toBeGreaterThanOrEqual(25);
   });
 
@@ -28,14 +28,22 @@ describe('traces', () => {
   });
 });
 
-describe('the runner of traces', () => {
-  const of = (...lines: string[]): string => play('story.txt', lines.join('\n'));
+describe('the trace runner', () => {
+  const of = (...lines: string[]): string => play('example.txt', lines.join('\n'));
 
-  test('writes below the line what changed, in place of whatever stood there', () => {
-    const told = of('# Nobody votes.', 'cluster S1 S2 S3', '----', 'an older telling', '', 'tick S1', '----');
+  test('replaces the old output below the divider with what changed', () => {
+    const told = of(
+      '# No votes are cast.',
+      'cluster S1 S2 S3',
+      '----',
+      'outdated output',
+      '',
+      'tick S1',
+      '----',
+    );
     expect(told).toBe(
       [
-        '# Nobody votes.',
+        '# No votes are cast.',
         'cluster S1 S2 S3',
         '----',
         'ok',
@@ -50,39 +58,47 @@ describe('the runner of traces', () => {
     );
   });
 
-  test('tells the same a second time', () => {
+  test('produces the same output on a second run', () => {
     const told = of('cluster S1 S2 S3', 'run 3000', 'propose S1 x', 'settle', 'show logs');
-    expect(play('story.txt', told)).toBe(told);
+    expect(play('example.txt', told)).toBe(told);
   });
 
-  test('every command is explained', () => {
+  test('has every command documented in traces/README.md', () => {
     const explained = readFileSync(`${folder}README.md`, 'utf8');
     const missing = Object.keys(commands).filter((verb) => !new RegExp(`\`${verb}[ \`]`).test(explained));
     expect(missing).toEqual([]);
   });
 
   test.each([
-    ['a word too many', ['cluster S1', 'crash S1 S2'], 'story.txt:2: crash S1 S2: 2 words after crash'],
-    ['a name that it does not take', ['cluster S1', 'wipe S1 keep=2'], 'wipe takes no keep'],
-    ['a command that is none', ['cluster S1', 'dance S1'], 'story.txt:2: dance S1: there is no such command'],
-    ['a command before the cluster', ['settle'], 'story.txt:1: settle: there is no cluster yet'],
-    ['an unknown replica', ['cluster S1', 'crash S9'], 'story.txt:2: crash S9: no replica S9'],
-    ['a replica that is down', ['cluster S1', 'crash S1', 'tick S1'], 'story.txt:3: tick S1: S1 is down'],
     [
-      'a link that carries nothing',
+      'too many arguments',
+      ['cluster S1', 'crash S1 S2'],
+      'example.txt:2: crash S1 S2: wrong number of arguments for crash: 2',
+    ],
+    ['an unknown named argument', ['cluster S1', 'wipe S1 keep=2'], 'wipe has no argument keep'],
+    ['an unknown command', ['cluster S1', 'dance S1'], 'example.txt:2: dance S1: unknown command'],
+    ['a command before the cluster', ['settle'], 'example.txt:1: settle: no cluster has been defined yet'],
+    ['an unknown replica', ['cluster S1', 'crash S9'], 'example.txt:2: crash S9: no replica S9'],
+    ['a replica that is down', ['cluster S1', 'crash S1', 'tick S1'], 'example.txt:3: tick S1: S1 is down'],
+    [
+      'a link without messages',
       ['cluster S1 S2', '', 'deliver S1->S2'],
-      'story.txt:3: deliver S1->S2: no message from S1 to S2',
+      'example.txt:3: deliver S1->S2: no message from S1 to S2',
     ],
-    ['no link', ['cluster S1 S2', 'drop S1'], 'S1 is no link; write S1->S2 or S1->S2:AppendEntries'],
     [
-      'an option that is none',
-      ['cluster S1 luck=on', 'settle'],
-      'story.txt:2: settle: there is no option luck',
+      'an invalid link',
+      ['cluster S1 S2', 'drop S1'],
+      'S1 is not a link; write S1->S2 or S1->S2:AppendEntries',
     ],
-    ['a log in the middle', ['cluster S1', 'settle', 'log S1 1 1'], 'a log is given with its cluster'],
-    ['narration in the middle', ['cluster S1', '# so it is'], 'story.txt:2: narration after a command'],
-    ['a line with nothing above it', ['----', 'ok'], 'story.txt:2: nothing is asked for above this ----'],
-  ])('names the file and the line of %s', (_case, lines, mistake) => {
+    ['an unknown option', ['cluster S1 luck=on', 'settle'], 'example.txt:2: settle: unknown option luck'],
+    [
+      'a log command after other commands',
+      ['cluster S1', 'settle', 'log S1 1 1'],
+      'log must come directly after cluster',
+    ],
+    ['narration after a command', ['cluster S1', '# so it is'], 'example.txt:2: narration after a command'],
+    ['a divider without a command', ['----', 'ok'], 'example.txt:2: no command above this ----'],
+  ])('reports the error for %s', (_case, lines, mistake) => {
     expect(() => of(...lines)).toThrow(mistake);
   });
 });

@@ -22,8 +22,8 @@ const answer = (round: number, term = 2): HeartbeatResponse => ({
   stamp: 0,
 });
 
-describe('the promise to a leader (dissertation 4.2.3)', () => {
-  test('who heard a leader within the shortest election timeout neither votes nor takes over the term', () => {
+describe('vote hold-off after contact with a leader (dissertation 4.2.3)', () => {
+  test('a follower ignores RequestVote and its term for the minimum election timeout after a heartbeat', () => {
     const n1 = new Single();
     n1.now = 700;
     n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).said();
@@ -37,7 +37,7 @@ describe('the promise to a leader (dissertation 4.2.3)', () => {
     expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 
-  test('the promise outlives the leader: a later term heard of elsewhere does not end it', () => {
+  test('the hold-off continues even if another message reveals a higher term', () => {
     const n1 = new Single();
     n1.now = 700;
     n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
@@ -49,14 +49,14 @@ describe('the promise to a leader (dissertation 4.2.3)', () => {
     expect(n1.state.drops['promised-to-leader']).toBe(1);
   });
 
-  test('a leader does not take over the term of a stranger either', () => {
+  test('a leader ignores the higher term in a RequestVote from a non-member', () => {
     const n1 = new Single().lead();
     n1.hear('n9', requestVote(50));
     expect(n1.state.role).toBe('leader');
     expect(n1.state.hardState.term).toBe(2);
   });
 
-  test('an answer tells how much of the promise is left', () => {
+  test('a heartbeat response reports the remaining hold-off time in promiseMs', () => {
     const n1 = new Single();
     n1.hear('n2', { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null });
     n1.now = 120;
@@ -64,7 +64,7 @@ describe('the promise to a leader (dissertation 4.2.3)', () => {
     expect(n1.said()).toMatchObject([{ kind: 'HeartbeatResponse', round: 1, promiseMs: 380 }]);
   });
 
-  test('without CheckQuorum nothing is promised, and a later term is followed', () => {
+  test('without CheckQuorum there is no hold-off, and the follower votes in the higher term', () => {
     const n1 = new Single({ options: { checkQuorum: false } });
     n1.now = 700;
     n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
@@ -74,8 +74,8 @@ describe('the promise to a leader (dissertation 4.2.3)', () => {
   });
 });
 
-describe('the silence after opening', () => {
-  test('lasts one shortest election timeout: no vote, no pre-vote, no term taken over', () => {
+describe('vote hold-off after startup', () => {
+  test("a replica grants no vote or pre-vote, and ignores the request's term, for the minimum election timeout", () => {
     const n1 = new Single();
     n1.now = 499;
     n1.hear('n2', requestVote(5));
@@ -88,7 +88,7 @@ describe('the silence after opening', () => {
     expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 
-  test('a restart does not forget the promise to a leader', () => {
+  test('a follower that restarts still refuses to vote against its leader', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     cluster.crash('n2');
@@ -104,7 +104,7 @@ describe('the silence after opening', () => {
     expect(cluster.core('n2').state.drops).toEqual({ 'promised-to-leader': 1 });
   });
 
-  test('in term 0 nothing was ever promised, so there is no silence', () => {
+  test('a replica in term 0 votes at once, because it has never followed a leader', () => {
     const n1 = new Single({ entries: [] });
     n1.hear('n2', {
       kind: 'RequestVote',
@@ -116,7 +116,7 @@ describe('the silence after opening', () => {
     expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
   });
 
-  test('a leader is followed and acknowledged meanwhile', () => {
+  test('a replica follows and acknowledges a leader during the hold-off', () => {
     const n1 = new Single();
     n1.hear('n2', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 0, freshness: null }).persistAll();
     expect(n1.said()).toMatchObject([{ kind: 'HeartbeatResponse', round: 1 }]);
@@ -124,7 +124,7 @@ describe('the silence after opening', () => {
 });
 
 describe('a leader without a quorum (dissertation 6.2)', () => {
-  test('steps down one shortest election timeout after the last confirmed round was sent', () => {
+  test('steps down one minimum election timeout after it sent the last heartbeat round that a quorum acknowledged', () => {
     const n1 = new Single().lead();
     const elected = n1.now;
     n1.at(elected + 100);
@@ -147,7 +147,7 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
     });
   });
 
-  test('late answers prove contact only as of when their round was sent', () => {
+  test('counts a late response as contact at the time when the heartbeat was sent', () => {
     const n1 = new Single().lead();
     const elected = n1.now;
     for (let time = 100; time < 500; time += 100) n1.at(elected + time);
@@ -158,7 +158,7 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
     expect(n1.state.role).toBe('follower');
   });
 
-  test('answers of one follower do not make a quorum of five', () => {
+  test('does not count repeated responses from one follower as a quorum of five voters', () => {
     const n1 = new Single({ configuration: votersOf('n1', 'n2', 'n3', 'n4', 'n5') });
     n1.at(n1.core.deadline ?? 0);
     for (const id of ['n2', 'n3']) n1.hear(id, { kind: 'PreVoteResponse', term: 2, granted: true });
@@ -173,13 +173,13 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
     expect(n1.state.role).toBe('follower');
   });
 
-  test('keeps its office when CheckQuorum is off', () => {
+  test('stays leader when CheckQuorum is off', () => {
     const n1 = new Single({ options: { checkQuorum: false } }).lead();
     for (let time = 0; time < 100; time += 1) n1.at(n1.core.deadline ?? 0);
     expect(n1.state.role).toBe('leader');
   });
 
-  test('an isolated leader steps down before another is elected, and the majority goes on', () => {
+  test('steps down before the majority elects a new leader', () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const cluster = new Cluster(['n1', 'n2', 'n3'], { seed, options: { clockGapMs: 250 } });
       cluster.run(4000);

@@ -11,7 +11,7 @@ function withPriorities(priorities: Record<string, number>, seed = 1): Cluster {
 const leaderOf = (cluster: Cluster): string | undefined => cluster.leaders[0]?.id;
 
 describe('election priority', () => {
-  test('the preferred replica is elected first, whatever the waits drawn', () => {
+  test('the replica with the highest priority is elected first, regardless of the random timeouts', () => {
     for (const seed of seeds) {
       const cluster = withPriorities({ n2: 0, n3: 0 }, seed);
       cluster.run(2000);
@@ -19,19 +19,19 @@ describe('election priority', () => {
     }
   });
 
-  test('one that is gone holds nobody up for longer than two longest election timeouts more', () => {
+  test('when the preferred replica crashes, low priority delays the next election by only a bounded time', () => {
     for (const seed of seeds) {
       const cluster = withPriorities({ n2: 0, n3: 0 }, seed);
       cluster.run(2000);
       cluster.crash('n1');
       const crashedAt = cluster.now;
       while (leaderOf(cluster) === undefined && cluster.now - crashedAt < 10_000) cluster.run(10);
-      // A wait, the head start, and room for one split vote.
+      // The limit allows for one election timeout, the delay for low priority, and one split vote.
       expect(cluster.now - crashedAt, `seed ${seed}`).toBeLessThan(5000);
     }
   });
 
-  test('the head start halves with each wait in vain, and is whole again once a leader is heard', () => {
+  test('the delay for low priority halves with each election timeout, and resets on contact with a leader', () => {
     const cluster = withPriorities({ n3: 0 });
     cluster.elect('n1');
     cluster.run(300);
@@ -52,7 +52,7 @@ describe('election priority', () => {
     expect(startOf()).toBe(cluster.core('n3').state.role === 'leader' ? 0 : 1000);
   });
 
-  test('who steps down is not elected before the others had their chance', () => {
+  test('a leader that steps down is not re-elected before the other voters can campaign', () => {
     for (const seed of seeds) {
       const cluster = new Cluster(ids, { seed });
       cluster.elect('n1');
@@ -63,7 +63,7 @@ describe('election priority', () => {
     }
   });
 
-  test('and is elected all the same where nobody else can be', () => {
+  test('a leader that steps down is re-elected if no other voter can win', () => {
     const cluster = new Cluster(ids);
     cluster.elect('n1');
     cluster.run(300);

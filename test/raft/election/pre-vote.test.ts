@@ -8,7 +8,7 @@ const voters = votersOf('n1', 'n2', 'n3');
 const ask = (term: number) => ({ kind: 'RequestPreVote', term, lastLogIndex: 1, lastLogTerm: 1 }) as const;
 
 describe('pre-vote (dissertation 9.6)', () => {
-  test('a replica asks first, in a term that it does not enter, and persists nothing', () => {
+  test('a replica requests pre-votes for the next term without entering that term or writing to disk', () => {
     const n1 = new Single();
     n1.at(n1.core.deadline ?? 0);
     expect(n1.state.role).toBe('pre-candidate');
@@ -20,7 +20,7 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect(n1.state.hardState.term).toBe(2);
   });
 
-  test('granting changes nothing: neither state nor timers', () => {
+  test('granting a pre-vote changes neither state nor timers', () => {
     const n1 = new Single();
     n1.now = 499;
     n1.core.tick(499);
@@ -34,7 +34,7 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect({ ...structuredClone(n1.state), boots: before.boots }).toEqual(before);
   });
 
-  test('of two that ask at the same time the one with the lower id gives way, and asks again later', () => {
+  test('when two replicas request pre-votes at once, the one with the lower id yields and retries later', () => {
     const n1 = new Single({ configuration: votersOf('n0', 'n1', 'n2') });
     n1.at(n1.core.deadline ?? 0);
     const again = n1.core.deadline;
@@ -49,14 +49,14 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect(n1.state.role).toBe('pre-candidate');
   });
 
-  test('nobody gives way to one that cannot win: it is no voter', () => {
+  test('a pre-candidate does not yield to a non-voter', () => {
     const n1 = new Single();
     n1.at(n1.core.deadline ?? 0);
     n1.hear('n9', ask(2));
     expect(n1.state.role).toBe('pre-candidate');
   });
 
-  test('who hears a leader refuses, and so does the leader', () => {
+  test('the leader, and a follower in contact with it, refuse pre-votes', () => {
     const n1 = new Single();
     n1.now = 600;
     n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).said();
@@ -71,7 +71,7 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect(leader.said()).toEqual([{ kind: 'PreVoteResponse', term: 2, granted: false }]);
   });
 
-  test('an asker that is behind is told the present term, and catches up', () => {
+  test('a pre-candidate with a stale term is refused and adopts the current term', () => {
     const n1 = new Single({ hardState: { term: 8, votedFor: null } });
     n1.now = 600;
     n1.hear('n2', ask(8));
@@ -83,7 +83,7 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect(asker.state.hardState.term).toBe(8);
   });
 
-  test('refusals and grants for another term do not count', () => {
+  test('pre-vote responses for another term do not count', () => {
     const n1 = new Single();
     n1.at(n1.core.deadline ?? 0);
     n1.hear('n2', { kind: 'PreVoteResponse', term: 7, granted: true });
@@ -94,7 +94,7 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect(n1.state.drops).toEqual({ 'stale-term': 3 });
   });
 
-  test('a replica that was cut off for long comes back without deposing anybody', () => {
+  test('a replica that rejoins after a long partition does not depose the leader', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { clockGapMs: 250 } });
     cluster.run(3000);
     const leader = cluster.leaders[0];
@@ -107,7 +107,7 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect(leader?.core?.state.hardState.term).toBe(term);
   });
 
-  test('a bridge between two that cannot hear one another keeps one leader in office', () => {
+  test('the leader stays in place when one follower can reach only the other follower', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { clockGapMs: 250 } });
     cluster.elect('n1');
     const term = cluster.core('n1').state.hardState.term;
@@ -117,7 +117,7 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect(cluster.core('n1').state.hardState.term).toBe(term);
   });
 
-  test('the best log in a low term and a poor log in a high term still elect a leader', () => {
+  test('the replica with the most up-to-date log is elected even if its only live peer has a higher term', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], {
       start: (id) => ({
         entries: logOf(voters, id === 'n3' ? [1] : [1, 2, 2]),

@@ -7,7 +7,10 @@ import { Cluster } from '../cluster.ts';
 import { without } from '../led-cluster.ts';
 import { memberOf } from '../sample-log.ts';
 
-/** a removed itself from {a, b}; b holds C_new = {b}, and a does not know that yet. */
+/**
+ * Returns a cluster in which leader a is removing itself from {a, b}. Replica b has appended C_new = {b}, and
+ * a has not received the acknowledgement yet.
+ */
 function alone(): Cluster {
   const cluster = new Cluster(['a', 'b']);
   cluster.elect('a');
@@ -17,14 +20,14 @@ function alone(): Cluster {
   const configuration = () => currentConfiguration(cluster.core('b').state);
   for (let turn = 0; configuration().voters.length > 1 || isJoint(configuration()); turn += 1) {
     const [next] = cluster.network;
-    if (next === undefined || turn > 100) throw new Error('b gets no C_new');
+    if (next === undefined || turn > 100) throw new Error('b never received C_new');
     cluster.deliver(next);
   }
   cluster.network = [];
   return cluster;
 }
 
-test('the only voter keeps its promise to the leader that removed itself, as long as that may lead', () => {
+test('a sole voter does not campaign while the leader that removed itself may still be leading', () => {
   const cluster = alone();
   const until = cluster.now + cluster.options.electionTimeoutMinMs;
   for (const act of [() => {}, () => cluster.start('b')]) {
@@ -38,7 +41,7 @@ test('the only voter keeps its promise to the leader that removed itself, as lon
   expect(cluster.now).toBeGreaterThanOrEqual(until);
 });
 
-test('and leads at once when it hears that its configuration is committed', () => {
+test('a sole voter becomes leader as soon as it learns that its configuration is committed', () => {
   const cluster = alone();
   const before = cluster.now;
   cluster.run(cluster.options.heartbeatIntervalMs + 10);
@@ -47,7 +50,7 @@ test('and leads at once when it hears that its configuration is committed', () =
   expect(cluster.now - before).toBeLessThan(cluster.options.electionTimeoutMinMs);
 });
 
-test('and at once when it is started again, if nobody else ever counted', () => {
+test('a sole voter becomes leader right after a restart if the cluster never had another voter', () => {
   const cluster = new Cluster(['a']);
   cluster.elect('a');
   const { now } = cluster;
@@ -55,11 +58,11 @@ test('and at once when it is started again, if nobody else ever counted', () => 
   expect([cluster.core('a').state.role, cluster.now]).toEqual(['leader', now]);
 });
 
-test('that goes back to itself, because whom it added is not heard any more, goes on leading', () => {
+test('a sole voter stays leader when it aborts the addition of a voter that became unreachable', () => {
   const cluster = new ChangingCluster('a', 'b', { catchUpTimeoutMs: 3_000 });
   cluster.run(50);
   cluster.change('a', { add: [memberOf('b')] });
-  // b catches up, and never hears that it counts.
+  // b catches up, but never receives the joint configuration that makes it a voter.
   const isHeard = ({ message }: Envelope): boolean =>
     message.kind !== 'AppendEntries' ||
     !message.entries.some((entry) => entry.kind === 'configuration' && isJoint(entry.configuration));

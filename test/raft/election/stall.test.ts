@@ -9,7 +9,10 @@ const toldOf = (cluster: Cluster, id: string): number =>
 const isAnswer = ({ kind }: Message): boolean =>
   kind === 'AppendEntriesResponse' || kind === 'HeartbeatResponse';
 
-/** `id` leads, its disk hangs for `forMs` while others make an entry durable, and goes on. */
+/**
+ * Stalls the disk of leader `id` for `forMs` while the followers persist an entry, and then lets the disk
+ * resume.
+ */
 function stallWhileOthersWrite(cluster: Cluster, id: string, forMs: number): void {
   const replica = cluster.replica(id);
   replica.disk.persistsAtOnce = false;
@@ -21,8 +24,8 @@ function stallWhileOthersWrite(cluster: Cluster, id: string, forMs: number): voi
   cluster.answer(id, 'storage');
 }
 
-describe('a leader that stands still (ZOO S12)', () => {
-  test('with nobody fit says so once, however long it goes on', () => {
+describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
+  test('emits no-transfer-target once per stall when no follower can take over', () => {
     const cluster = led();
     cluster.stall('n1', 'storage');
     cluster.run(20_000);
@@ -34,7 +37,7 @@ describe('a leader that stands still (ZOO S12)', () => {
     expect(toldOf(cluster, 'n1')).toBe(2);
   });
 
-  test('leads on where the others are no quorum without its disk, and could elect nobody', () => {
+  test('stays leader when the other live voters are too few to elect a new one', () => {
     const cluster = led();
     cluster.crash('n3');
     cluster.run(2000);
@@ -54,13 +57,13 @@ describe('a leader that stands still (ZOO S12)', () => {
     expect(cluster.leaders).toHaveLength(1);
   });
 
-  test('steps down where the others wait for entries that only the disk that hangs has', () => {
+  test('steps down when the followers need entries that are only on its stalled disk', () => {
     const cluster = led();
     for (const id of ['n2', 'n3']) cluster.crash(id);
     for (const text of ['x', 'y']) cluster.propose('n1', text);
     cluster.settle(() => false);
     cluster.crash('n1');
-    // Without n3 only the one with the longest log can win.
+    // With n3 down, only the replica with the longest log (n1) can win.
     for (const id of ['n1', 'n2']) cluster.start(id);
     while (cluster.leaders.length === 0) cluster.run(10, ({ message }) => !isAnswer(message));
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
@@ -73,7 +76,7 @@ describe('a leader that stands still (ZOO S12)', () => {
     expect(cluster.leaders).toHaveLength(1);
   });
 
-  test('knows whose disk works though its clock jumped since, and nobody acknowledges anything again', () => {
+  test('transfers leadership after a clock jump, even though no follower acknowledges a new entry', () => {
     const cluster = led();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
@@ -85,7 +88,7 @@ describe('a leader that stands still (ZOO S12)', () => {
     expect(cluster.leaders).toHaveLength(1);
   });
 
-  test('finds a peer although a snapshot is stored meanwhile, and nothing more is taken for want of a disk', () => {
+  test('transfers leadership when its write backlog is full and a snapshot covers its whole log', () => {
     const cluster = led({ messageBytesMax: 100, inflightBytesMax: 200, diskBacklogBytesMax: 300 });
     cluster.replica('n1').disk.persistsAtOnce = false;
     do cluster.settle();
@@ -98,7 +101,7 @@ describe('a leader that stands still (ZOO S12)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('hands over for want of room where nothing can be owed for it', () => {
+  test('transfers leadership, if its disk is also nearly full, once a follower has free space', () => {
     const cluster = led();
     for (const id of ['n2', 'n3', 'n1']) {
       cluster.diskSpace(id, 0);
@@ -113,7 +116,7 @@ describe('a leader that stands still (ZOO S12)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('does not take for alive, as its clock jumped, whoever was silent before', () => {
+  test('does not transfer leadership, after a clock jump, to a follower that was already unreachable', () => {
     const cluster = led({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
@@ -126,14 +129,14 @@ describe('a leader that stands still (ZOO S12)', () => {
     expect(hands).toMatchObject([{ to: 'n3' }]);
   });
 
-  test('with a state machine that stands still hands over to whoever is heard', () => {
+  test('transfers leadership to a reachable follower when its state machine stalls', () => {
     const cluster = led();
     cluster.stall('n1', 'state-machine');
     cluster.run(100);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('is twice as patient each time, and as impatient as at first after a long time', () => {
+  test('doubles its wait before each further transfer, and resets the wait after a long time without stalls', () => {
     const cluster = led();
     const patience: number[] = [];
     for (let time = 0; time < 4; time += 1) {
@@ -153,7 +156,7 @@ describe('a leader that stands still (ZOO S12)', () => {
     expect(cluster.core('n1').state.stall.patienceMs).toBe(1000);
   });
 
-  test('that was answered in time goes on leading', () => {
+  test('stays leader if the stall ends before its wait is over', () => {
     const cluster = led();
     stallWhileOthersWrite(cluster, 'n1', 100);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);

@@ -6,8 +6,8 @@ import { led } from '../led-cluster.ts';
 const begun = (cluster: Cluster, id: string): number =>
   cluster.replica(id).events.filter(({ kind }) => kind === 'leadership-transfer-begun').length;
 
-describe('a leader whose disk hangs, and whose successor does not catch up', () => {
-  test('takes proposals between two attempts to hand over, for longer each time', () => {
+describe('a leader with a stalled disk whose transfer target does not catch up', () => {
+  test('accepts proposals between transfer attempts, for a longer period each time', () => {
     const cluster = led({}, ['a', 'b', 'c']);
     cluster.replica('a').disk.persistsAtOnce = false;
     cluster.stall('a', 'storage');
@@ -23,14 +23,15 @@ describe('a leader whose disk hangs, and whose successor does not catch up', () 
     expect(cluster.core('a').state.role).toBe('leader');
     const runs = taken.join('').match(/(true)+/g) ?? [];
     const lengths = runs.map((run) => run.length / 'true'.length);
-    // Begun at once at first, then after 1, 2 and 4 longest election timeouts; the last wait is not over yet.
+    // The first attempt starts at once, and the next ones after 1, 2 and 4 maximum election timeouts. The
+    // last wait is still in progress.
     expect(lengths.slice(-4, -1).map((length) => Math.round(length / 10))).toEqual([1, 2, 4]);
     expect(begun(cluster, 'a')).toBeLessThanOrEqual(4 + 1);
   });
 });
 
-describe('a command that ends on nobody', () => {
-  test('leaves the cluster with a leader most of the time', () => {
+describe('a command that stalls the state machines', () => {
+  test('leaves the cluster with a leader most of the time, even if every replica is stalled', () => {
     const cluster = led({}, ['a', 'b', 'c']);
     for (const id of ['a', 'b', 'c']) cluster.stall(id, 'state-machine');
     let ledFor = 0;
@@ -40,11 +41,11 @@ describe('a command that ends on nobody', () => {
     }
     expect(ledFor / 3000).toBeGreaterThan(0.75);
     const moves = ['a', 'b', 'c'].map((id) => begun(cluster, id));
-    // 1, 2, 4 up to 64 longest election timeouts apart, and then always 64.
+    // A replica's transfers are 1, 2, 4, ... 64 maximum election timeouts apart, and then always 64.
     for (const count of moves) expect(count).toBeLessThanOrEqual(10);
   });
 
-  test('but is led by whoever gets on, if there is one', () => {
+  test('moves leadership to a replica that is not stalled, if there is one', () => {
     const cluster = led({}, ['a', 'b', 'c']);
     for (const id of ['a', 'b']) cluster.stall(id, 'state-machine');
     cluster.run(10_000);

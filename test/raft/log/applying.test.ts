@@ -9,8 +9,8 @@ const voters = votersOf('n1', 'n2', 'n3');
 const alone = votersOf('n1');
 const bytes = (size: number) => ({ kind: 'command', payload: new Uint8Array(size) }) as const;
 
-describe('applying', () => {
-  test('goes range by range, the next only when the last is done', () => {
+describe('applying committed entries', () => {
+  test('the core emits the next range only after the previous one is fully applied', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1, 1, 1, 1]), options: { applyEntriesMax: 3 } });
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -24,7 +24,7 @@ describe('applying', () => {
     n1.core.applied(0, 3);
     n1.drain();
     expect(n1.applies.at(-1)).toEqual({ kind: 'apply', from: 4, to: 6 });
-    // Part of it is done; what is not done is still under way.
+    // Only part of the range is applied, so the core does not emit the next range yet.
     n1.core.applied(0, 5);
     n1.drain();
     expect(n1.applies.length).toBe(2);
@@ -33,7 +33,7 @@ describe('applying', () => {
     expect(n1.applies.at(-1)).toEqual({ kind: 'apply', from: 7, to: 7 });
   });
 
-  test('what was never handed out, or is done, is no news', () => {
+  test('applied() ignores an index that was never emitted or is already applied', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     n1.core.applied(0, 3);
     expect(n1.drain().state.appliedIndex).toBe(0);
@@ -52,7 +52,7 @@ describe('applying', () => {
     expect(n1.drain().state.appliedIndex).toBe(2);
   });
 
-  test('a committed entry is applied though its own write is still under way', () => {
+  test('a committed entry is applied while its local write is still pending', () => {
     const n1 = new Single();
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -70,7 +70,7 @@ describe('applying', () => {
     expect(n1.core.cachedEntries(2, 2)?.length).toBe(1);
   });
 
-  test('a range is all on disk or all in memory', () => {
+  test('each range is either entirely on disk or entirely in the cache', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]), options: { cacheBytesMax: 0 } });
     const entries = [command(4, 1), command(5, 1)];
     n1.hear('n2', {
@@ -86,7 +86,7 @@ describe('applying', () => {
     n1.drain();
     expect(n1.applies.at(-1)).toEqual({ kind: 'apply', from: 4, to: 5 });
     expect(n1.core.cachedEntries(4, 5)?.length).toBe(2);
-    // Half of it became durable: it is still in memory, because the other half is nowhere else.
+    // Entries 4 and 5 exist only in memory until their write completes, so the cache keeps them until then.
     n1.hear('n2', {
       kind: 'AppendEntries',
       term: 1,
@@ -104,8 +104,8 @@ describe('applying', () => {
   });
 });
 
-describe('the cache', () => {
-  test('keeps what is not durable, whatever its bound, and lets go of the rest', () => {
+describe('the entry cache', () => {
+  test('exceeds its limit to keep entries that are not durable, and evicts them once they are', () => {
     const n1 = new Single({ configuration: alone, options: { cacheBytesMax: 5480 } }).persistAll();
     const one = heldBytes({ kind: 'command', index: 1, term: 1, payload: new Uint8Array(84) });
     for (let count = 0; count < 50; count += 1) {
@@ -123,10 +123,10 @@ describe('the cache', () => {
   });
 });
 
-describe('the cache of a leader', () => {
+describe('the entry cache of a leader', () => {
   const MIB = 1024 * 1024;
 
-  /** Commands of 10 kB each, which these peers acknowledge, and which are applied. */
+  /** Proposes `count` commands of 10 kB. Each is acknowledged by `peers` and then applied. */
   function propose(n1: Single, count: number, peers: readonly string[]): void {
     for (let time = 0; time < count; time += 1) {
       n1.core.propose(n1.now, [bytes(10_000)]);
@@ -141,7 +141,7 @@ describe('the cache of a leader', () => {
     }
   }
 
-  test('holds little of what every peer has, and all that one of them lacks', () => {
+  test('keeps few of the entries that every peer has, and all entries that a peer lacks', () => {
     const n1 = new Single().lead();
     propose(n1, 300, ['n2', 'n3']);
     expect(cacheBytes(n1.state.log)).toBeLessThanOrEqual(MIB);
@@ -153,8 +153,8 @@ describe('the cache of a leader', () => {
   });
 });
 
-describe('a leader with too much uncommitted', () => {
-  test('refuses proposals, all of a batch or none, and takes them again once some are committed', () => {
+describe("a leader's limit on uncommitted bytes", () => {
+  test('refuses a whole batch that exceeds the limit, and accepts proposals again after a commit', () => {
     const n1 = new Single({ configuration: alone, options: { uncommittedBytesMax: 1644 } }).persistAll();
     expect(uncommittedBytes(n1.state)).toBe(0);
     expect(n1.core.propose(0, [bytes(84), bytes(84)])).toEqual({ accepted: true, term: 2, from: 3 });
@@ -176,13 +176,13 @@ describe('a leader with too much uncommitted', () => {
     expect(n1.core.propose(0, [{ kind: 'noop' }])).toMatchObject({ accepted: true, from: 6 });
   });
 
-  test('takes one command larger than the bound when nothing else is under way', () => {
+  test('allows one command larger than the limit when nothing else is uncommitted', () => {
     const n1 = new Single({ configuration: alone, options: { uncommittedBytesMax: 1644 } }).persistAll();
     expect(n1.core.propose(0, [bytes(5000)])).toMatchObject({ accepted: true });
     expect(n1.core.propose(0, [bytes(1)])).toMatchObject({ accepted: false });
   });
 
-  test('owes nothing for the terms of others, nor after it lost its office', () => {
+  test('counts no entries from earlier terms, and nothing after the leader steps down', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) }).lead();
     expect(uncommittedBytes(n1.state)).toBe(464);
     n1.core.propose(n1.now, [bytes(84)]);
@@ -192,7 +192,7 @@ describe('a leader with too much uncommitted', () => {
     expect(uncommittedBytes(n1.state)).toBe(0);
   });
 
-  test('a proposal of nothing is accepted and changes nothing', () => {
+  test('accepts an empty batch, which writes nothing', () => {
     const n1 = new Single({ configuration: alone }).persistAll();
     expect(n1.core.propose(0, [])).toEqual({ accepted: true, term: 2, from: 3 });
     expect(n1.drain().writes).toEqual([]);

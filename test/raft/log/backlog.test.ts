@@ -13,7 +13,7 @@ import { seeded } from '../seeded.ts';
 import { Single } from '../single.ts';
 
 const voters = votersOf('n1', 'n2', 'n3');
-/** 100 bytes on the way, 356 in memory. */
+/** Returns a command entry that counts as 100 bytes in a message and 548 bytes in memory. */
 const hundred = (index: number, term = 1) => command(index, term, 'x'.repeat(84));
 const small: Partial<RaftOptions> = {
   messageBytesMax: 100,
@@ -21,7 +21,10 @@ const small: Partial<RaftOptions> = {
   diskBacklogBytesMax: 5 * 548,
 };
 
-/** n1 follows n2, its disk answers nothing from here on, and its log ends with entry 1. */
+/**
+ * Returns n1 as a follower of n2, with only entry 1 in its log. Its writes stay pending until the test
+ * completes them.
+ */
 function hung(options: Partial<RaftOptions> = small): Single {
   const n1 = new Single({ entries: logOf(voters, [1]), options });
   n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).persistAll();
@@ -35,7 +38,7 @@ function append(from: number, to: number, term = 1, prevLogTerm = 1): AppendEntr
 }
 
 describe('a follower whose disk hangs', () => {
-  test('takes what may wait for it, and nothing more, and says what it verified', () => {
+  test('accepts entries only up to its backlog limit, and reports the verified index', () => {
     const n1 = hung();
     n1.hear('n2', append(2, 4)).hear('n2', append(5, 9));
     expect(n1.state.log.lastIndex).toBe(6);
@@ -48,7 +51,7 @@ describe('a follower whose disk hangs', () => {
     expect(n1.state.log.lastIndex).toBe(6);
   });
 
-  test('goes on where it stopped once the disk has answered', () => {
+  test('accepts further entries once its writes complete', () => {
     const n1 = hung();
     n1.hear('n2', append(2, 9)).persistAll();
     expect(n1.said().at(-1)).toMatchObject({ accepted: true, matchIndex: 6, verifiedIndex: 6 });
@@ -57,27 +60,27 @@ describe('a follower whose disk hangs', () => {
     expect(backlogBytes(n1.state)).toBe(0);
   });
 
-  test('commits no further than what it took', () => {
+  test('does not commit beyond the entries that it accepted', () => {
     const n1 = hung();
     n1.hear('n2', { ...append(2, 9), leaderCommit: 9 });
     expect(n1.state.commitIndex).toBe(6);
   });
 
-  test('takes one entry that is larger than everything that may wait, when nothing waits', () => {
+  test('accepts one entry larger than the backlog limit when the backlog is empty', () => {
     const n1 = hung();
     const great = command(2, 1, 'x'.repeat(5000));
     n1.hear('n2', { ...append(2, 1), entries: [great, hundred(3)] });
     expect(n1.state.log.lastIndex).toBe(2);
   });
 
-  test('gets no more from a sequence of leaders that replace each other’s entries', () => {
+  test("keeps its backlog bounded when successive leaders overwrite each other's entries", () => {
     const n1 = hung();
     let given = 0;
     for (let term = 2; term < 40; term += 1) {
       const leader = term % 2 === 0 ? 'n2' : 'n3';
       n1.hear(leader, append(2, 4, term));
       given += 300;
-      // What was cut again is in the storage's queue nevertheless.
+      // Truncated entries still count, because they remain in the storage's write queue.
       expect(backlogBytes(n1.state)).toBeLessThanOrEqual(5 * 548);
       expect(checkInvariants(n1.state)).toEqual([]);
     }
@@ -85,7 +88,7 @@ describe('a follower whose disk hangs', () => {
     expect(n1.writes.flatMap(({ entries }) => entries).length).toBeLessThanOrEqual(5);
   });
 
-  test('hears what it holds already, however much waits', () => {
+  test('does not drop a repeated AppendEntries for entries that it already has, even with a full backlog', () => {
     const n1 = hung();
     n1.hear('n2', append(2, 6)).hear('n2', append(2, 6));
     expect(n1.state.drops).toEqual({});
@@ -94,7 +97,7 @@ describe('a follower whose disk hangs', () => {
 });
 
 describe('a leader whose disk is slower than those of a quorum', () => {
-  test('refuses proposals for it though all is committed, and takes them again later', () => {
+  test('refuses proposals while its write backlog is full, even if all is committed, until the disk catches up', () => {
     const n1 = new Single({ options: { ...small, uncommittedBytesMax: 5 * 548 } }).lead();
     const propose = () => n1.core.propose(n1.now, [{ kind: 'command', payload: new Uint8Array(84) }]);
     const commit = () => {
@@ -117,7 +120,7 @@ describe('a leader whose disk is slower than those of a quorum', () => {
   });
 });
 
-describe('the window of a follower', () => {
+describe("the leader's in-flight window for a follower", () => {
   const one = entryBytes(command(1, 1, 'x'));
   const beat = (round: number, matchIndex: number, verifiedIndex: number) =>
     ({
@@ -131,11 +134,11 @@ describe('the window of a follower', () => {
     }) as const;
   const progressOf = (n1: Single) => {
     const found = n1.state.progress.find(({ member }) => member.id === 'n2');
-    if (found === undefined) throw new Error('no progress');
+    if (found === undefined) throw new Error('the leader has no progress for n2');
     return found;
   };
 
-  test('still holds after a loss what only waits for the follower’s disk', () => {
+  test("still counts the entries that await the follower's disk after a message is lost", () => {
     const n1 = new Single({ options: { messageBytesMax: one, inflightBytesMax: 4 * one } }).lead();
     n1.hear('n2', beat(1, 2, 2));
     for (let count = 0; count < 20; count += 1) {
@@ -143,7 +146,7 @@ describe('the window of a follower', () => {
       n1.drain();
     }
     expect(progressOf(n1)).toMatchObject({ nextIndex: 7, inflightBytes: 4 * one });
-    // Of entries 3 to 6 the last was lost, and the disk answers nothing.
+    // Entries 3 to 6 were sent. Entry 6 was lost, and the follower's disk completes no write.
     let verified = 5;
     for (let time = 0; time < 10; time += 1) {
       n1.at(n1.now + 100);
@@ -151,16 +154,17 @@ describe('the window of a follower', () => {
       const { mode, nextIndex } = progressOf(n1);
       if (mode === 'probe') verified = nextIndex;
     }
-    // One probe more than the window, and not a window after each round.
+    // The leader resends one probe on top of the window, not a full window after each heartbeat round.
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', nextIndex: 7, inflightBytes: 4 * one });
     n1.hear('n2', beat(n1.state.lastRound, 6, 6));
     expect(progressOf(n1)).toMatchObject({ matchIndex: 6, nextIndex: 11, inflightBytes: 4 * one });
   });
 
-  test('is full with what an earlier leader left it to write, known by size or not', () => {
+  test('counts unpersisted entries from an earlier leader, even if their size is unknown', () => {
     const entries = logOf(voters, [1, 1, 1, 1, 1, 1, 1, 1, 1]);
     const n1 = new Single({ entries, options: { messageBytesMax: one, inflightBytesMax: 2 * one } }).lead();
-    // It holds all of them, of which only the first is durable; here they lie on the disk alone.
+    // The follower has all entries, but only the first is durable. The leader has not cached them, so it does
+    // not know their sizes.
     n1.hear('n2', { ...beat(1, 1, 10), term: 2 });
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', nextIndex: 11, inflightBytes: 2 * one });
     n1.core.propose(n1.now, [{ kind: 'command', payload: new Uint8Array(1) }]);
@@ -171,12 +175,13 @@ describe('the window of a follower', () => {
   });
 
   /**
-   * Whatever is lost, repeated, reordered, slow or restarted: the invariants compare each window with what is in it
-   * after every step, and once all is well again nothing stays behind.
+   * Messages are lost, duplicated and reordered, disks are slow and replicas restart. After every step the
+   * invariants compare each window's counters with its contents. Once the faults stop, every window must be
+   * empty.
    */
-  test('leaks nothing in any history, and never stays full', () => {
+  test('stays consistent under random faults, and empties once they stop', () => {
     const step = fc.record({
-      what: fc.constantFrom(
+      action: fc.constantFrom(
         'deliver',
         'deliver',
         'deliver',
@@ -223,27 +228,27 @@ describe('the window of a follower', () => {
         cluster.elect('n1');
         for (const { disk } of cluster.replicas) disk.persistsAtOnce = false;
         const random = seeded(seed);
-        for (const { what, which } of steps) {
+        for (const { action, which } of steps) {
           const id = ids[which % 3] ?? 'n1';
           const envelope = cluster.network[which % Math.max(1, cluster.network.length)];
-          if (what === 'propose') {
+          if (action === 'propose') {
             const leader = cluster.replicas.find(({ core }) => core?.state.role === 'leader');
             if (leader !== undefined) cluster.propose(leader.id, 'x'.repeat(random.integer(0, 80)));
-          } else if (what === 'persist') cluster.persist(id, 2);
-          else if (what === 'tick') {
+          } else if (action === 'persist') cluster.persist(id, 2);
+          else if (action === 'tick') {
             cluster.now += 50;
             for (const each of ids) {
               const { core } = cluster.replica(each);
               core?.tick(cluster.now);
               cluster.drain(cluster.replica(each));
             }
-          } else if (what === 'restart' && which % 7 === 0) {
+          } else if (action === 'restart' && which % 7 === 0) {
             cluster.crash(id);
             cluster.start(id);
           } else if (envelope !== undefined) {
-            if (what === 'repeat') cluster.network.push(envelope);
-            if (what === 'lose') cluster.network = cluster.network.filter((other) => other !== envelope);
-            else if (what !== 'restart') cluster.deliver(envelope);
+            if (action === 'repeat') cluster.network.push(envelope);
+            if (action === 'lose') cluster.network = cluster.network.filter((other) => other !== envelope);
+            else if (action !== 'restart') cluster.deliver(envelope);
           }
           check();
         }
@@ -254,7 +259,7 @@ describe('the window of a follower', () => {
         cluster.run(5000);
         check();
         const leader = cluster.replicas.find(({ core }) => core?.state.role === 'leader');
-        if (leader === undefined) throw new Error('nobody leads');
+        if (leader === undefined) throw new Error('the cluster has no leader');
         expect(cluster.propose(leader.id, 'the last')).toMatchObject({ accepted: true });
         cluster.run(500);
         for (const { mode, inflight, inflightBytes, matchIndex } of leader.core?.state.progress ?? []) {
@@ -272,8 +277,8 @@ describe('the window of a follower', () => {
   });
 });
 
-describe('a range to apply', () => {
-  test('is bounded in bytes, of one entry at least', () => {
+describe('a range of entries to apply', () => {
+  test('is limited by applyBytesMax, but has at least one entry', () => {
     const n1 = new Single({ configuration: votersOf('n1'), options: { applyBytesMax: 200 } }).persistAll();
     n1.core.propose(
       0,
@@ -289,7 +294,7 @@ describe('a range to apply', () => {
     expect(ranges).toEqual(['2..3', '4..5', '6..6', '7..7']);
   });
 
-  test('ends where a plain sum says', () => {
+  test('ends at the same index as a naive sum of the entry sizes', () => {
     fc.assert(
       fc.property(
         fc.array(fc.nat(300), { minLength: 1, maxLength: 30 }),

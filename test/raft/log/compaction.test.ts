@@ -13,7 +13,10 @@ function snapshot(index: Index, term = 1, change: Partial<SnapshotMeta> = {}): S
   return { index, term, configuration: voters, size: 100, digest: 'f00d', ...change };
 }
 
-/** A follower of n2 that holds ten entries of term 1, committed and applied up to `applied`. */
+/**
+ * Returns a follower of n2 with ten entries of term 1. It has applied them up to `applied`, and has emitted
+ * an apply effect for those up to `committed`.
+ */
 function follower(applied: Index, handedOut = applied): Single {
   const n1 = new Single({ entries: logOf(voters, Array(10).fill(1)), options: { applyEntriesMax: 1024 } });
   const commit = (leaderCommit: Index): unknown =>
@@ -34,13 +37,16 @@ function follower(applied: Index, handedOut = applied): Single {
   return n1;
 }
 
-describe('the floor', () => {
+describe('the floor (compaction point) of the log', () => {
   test.each<[string, { at: Index; keepFrom: Index; applied: Index; floor: Index }]>([
-    ['follows the snapshot', { at: 8, keepFrom: 9, applied: 8, floor: 8 }],
-    ['stays behind it for what is to be kept', { at: 8, keepFrom: 6, applied: 8, floor: 5 }],
-    ['is never above the snapshot', { at: 6, keepFrom: 9, applied: 8, floor: 6 }],
-    ['is never above what was applied', { at: 8, keepFrom: 9, applied: 7, floor: 7 }],
-    ['does not move when everything is to be kept', { at: 8, keepFrom: 1, applied: 8, floor: 0 }],
+    ['advances to the snapshot index', { at: 8, keepFrom: 9, applied: 8, floor: 8 }],
+    [
+      'stays behind the snapshot to retain the entries from keepFrom on',
+      { at: 8, keepFrom: 6, applied: 8, floor: 5 },
+    ],
+    ['is never above the snapshot index', { at: 6, keepFrom: 9, applied: 8, floor: 6 }],
+    ['is never above the applied index', { at: 8, keepFrom: 9, applied: 7, floor: 7 }],
+    ['does not move when all entries are retained', { at: 8, keepFrom: 1, applied: 8, floor: 0 }],
   ])('%s', (_what, { at, keepFrom, applied, floor }) => {
     const n1 = follower(applied, 8);
     n1.core.snapshotTaken(0, snapshot(at), keepFrom);
@@ -51,7 +57,7 @@ describe('the floor', () => {
     expect(n1.events.filter(({ kind }) => kind === 'log-compacted').length).toBe(floor === 0 ? 0 : 1);
   });
 
-  test('catches up with the snapshot once the range in which it was taken is applied', () => {
+  test('advances to the snapshot index once the range that contains it has been applied', () => {
     const n1 = follower(5, 9);
     n1.core.snapshotTaken(0, snapshot(7), 8);
     n1.drain();
@@ -61,7 +67,7 @@ describe('the floor', () => {
     expect(n1.state.log.floorIndex).toBe(7);
   });
 
-  test('stays where another snapshot of the same entry takes the place of a damaged one, which is sent no more', () => {
+  test('does not move when a snapshot is replaced by another one at the same index', () => {
     const n1 = follower(9);
     n1.core.snapshotTaken(0, snapshot(8), 9);
     n1.drain();
@@ -74,7 +80,7 @@ describe('the floor', () => {
     );
   });
 
-  test('never goes back: a snapshot told late or twice is no news', () => {
+  test('never moves back when a snapshot is reported late or twice', () => {
     const n1 = follower(9);
     n1.core.snapshotTaken(0, snapshot(8), 9);
     n1.drain();
@@ -86,7 +92,7 @@ describe('the floor', () => {
     expect(n1.writes.length).toBe(1);
   });
 
-  test('is made up for when a snapshot known already is told with less to keep', () => {
+  test('advances when a known snapshot is reported again with fewer entries to retain', () => {
     const n1 = follower(9);
     n1.core.snapshotTaken(0, snapshot(8), 5);
     n1.drain();
@@ -96,7 +102,7 @@ describe('the floor', () => {
     expect(n1.state.log.floorIndex).toBe(6);
   });
 
-  test('is written by itself, after everything that came before it', () => {
+  test('is persisted in a separate write, after the earlier entries', () => {
     const n1 = follower(9);
     const entries = logOf(voters, Array(12).fill(1)).slice(10);
     n1.core.receive(0, {
@@ -114,7 +120,7 @@ describe('the floor', () => {
     ]);
   });
 
-  test('forgets terms and cached entries before it, and keeps those after it', () => {
+  test('discards the terms and cached entries before it, and keeps those after it', () => {
     const n1 = follower(9);
     n1.core.snapshotTaken(0, snapshot(9), 10);
     n1.drain();
@@ -124,7 +130,7 @@ describe('the floor', () => {
   });
 });
 
-describe('the configuration at the floor', () => {
+describe('the configuration at the floor (compaction point)', () => {
   const second = { ...votersOf('n1', 'n2', 'n3', 'n4'), id: '3.1' };
   const third = { ...votersOf('n1', 'n2'), id: '6.1' };
   const changing = (): Single => {
@@ -159,7 +165,7 @@ describe('the configuration at the floor', () => {
     [3, second, [second, third]],
     [5, second, [second, third]],
     [6, third, [third]],
-  ])('at %i is the one in force there, and later ones stay', (index, inForce, kept) => {
+  ])('is the one in effect at index %i, and later configurations are kept', (index, inForce, kept) => {
     const n1 = changing();
     n1.writes.length = 0;
     n1.core.snapshotTaken(0, snapshot(8, 1, { configuration: third }), index + 1);
@@ -169,7 +175,7 @@ describe('the configuration at the floor', () => {
     expect(n1.core.configurationAt(8)).toEqual(third);
   });
 
-  test('and no snapshot is used that says another', () => {
+  test('causes a snapshot with a different configuration to be rejected', () => {
     const n1 = changing();
     expect(() => n1.core.snapshotTaken(0, snapshot(5, 1, { configuration: third }), 1)).toThrow(
       'a snapshot of 5/1 with configuration 6.1, but the log holds 5/1 with configuration 3.1',
@@ -177,20 +183,23 @@ describe('the configuration at the floor', () => {
   });
 });
 
-describe('a snapshot that cannot be right stops the replica', () => {
-  test('of what is not committed', () => {
+describe('snapshotTaken throws for an impossible snapshot', () => {
+  test('that covers uncommitted entries', () => {
     const n1 = follower(7);
     expect(() => n1.core.snapshotTaken(0, snapshot(8), 9)).toThrow(InvariantViolation);
     expect(() => follower(8).core.snapshotTaken(0, snapshot(8), 9)).not.toThrow();
   });
 
-  test('of another entry than the committed one', () => {
+  test('whose term differs from that of the committed entry', () => {
     expect(() => follower(8).core.snapshotTaken(0, snapshot(8, 2), 9)).toThrow('the log holds 8/1');
   });
 });
 
-describe('what a snapshot covers is durable', () => {
-  /** Entries 11 and 12 are committed by others and applied here, and still being written. */
+describe('entries covered by a stored snapshot count as durable', () => {
+  /**
+   * Returns a follower that has applied the committed entries 11 and 12 while their local write is still
+   * pending.
+   */
   function ahead(): Single {
     const n1 = follower(10);
     const entries = logOf(voters, Array(12).fill(1)).slice(10);
@@ -206,7 +215,7 @@ describe('what a snapshot covers is durable', () => {
     return n1.drain();
   }
 
-  test('before its entries are, and may be acknowledged', () => {
+  test('and are acknowledged before their log write completes', () => {
     const n1 = ahead();
     expect(n1.state.durable.index).toBe(10);
     n1.said();
@@ -216,12 +225,12 @@ describe('what a snapshot covers is durable', () => {
       { kind: 'AppendEntriesResponse', accepted: true, term: 1, matchIndex: 11, verifiedIndex: 12 },
     ]);
     const [first] = n1.writes;
-    if (first === undefined) throw new Error('no write');
+    if (first === undefined) throw new Error('a write was expected');
     n1.persist(first);
     expect(n1.state.durable.index).toBe(12);
   });
 
-  test('and is what a crash before any write leaves behind', () => {
+  test('and are recovered after a crash that precedes their log write', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     cluster.run(200);
@@ -229,7 +238,7 @@ describe('what a snapshot covers is durable', () => {
     n3.disk.persistsAtOnce = false;
     cluster.propose('n1', 'a', 'b');
     cluster.run(200);
-    // Its append tells n3 what was committed without it.
+    // The AppendEntries for c carries the new commit index to n3, which has persisted neither a nor b.
     cluster.propose('n1', 'c');
     cluster.run(200);
     expect(n3.applied.length).toBe(4);
@@ -250,11 +259,11 @@ describe('what a snapshot covers is durable', () => {
   });
 });
 
-describe('the order snapshot, floor, deletion', () => {
+describe('compaction stores the snapshot, then writes the floor, then deletes entries', () => {
   test.each([
     ['before the snapshot is stored', 0, 0],
-    ['between snapshot and floor', 1, 0],
-    ['after the floor', 1, 1],
+    ['between storing the snapshot and writing the floor', 1, 0],
+    ['after the floor is written', 1, 1],
   ])('a crash %s loses nothing', (_when, stored, written) => {
     const cluster = new Cluster(['n1']);
     cluster.propose('n1', 'a', 'b', 'c');
@@ -275,8 +284,8 @@ describe('the order snapshot, floor, deletion', () => {
   });
 });
 
-describe('old messages after a compaction', () => {
-  test('append nothing again and cut nothing, wherever they begin', () => {
+describe('stale AppendEntries after a compaction', () => {
+  test('neither append nor truncate anything, whatever their prevLogIndex', () => {
     const n1 = follower(9);
     n1.core.snapshotTaken(0, snapshot(8), 9);
     n1.drain();
@@ -298,7 +307,7 @@ describe('old messages after a compaction', () => {
     );
   });
 
-  test('that contradict the floor itself prove that Raft was broken', () => {
+  test('throw an InvariantViolation if they contradict the term at the floor', () => {
     const n1 = follower(9);
     n1.core.snapshotTaken(0, snapshot(8), 9);
     n1.drain();
@@ -316,10 +325,13 @@ describe('old messages after a compaction', () => {
   });
 });
 
-describe('a peer in the middle of a transfer', () => {
+describe('a leader that is sending a snapshot to a peer', () => {
   const chunk = { snapshotChunkBytes: 40, snapshotChunksInflightMax: 1 };
 
-  /** n3 needs the snapshot at 7 of n1 and has written a chunk of it; n1's log then grows by `more` entries. */
+  /**
+   * Returns a cluster in which n3 needs n1's snapshot at index 7 and has written one chunk of it. The log of
+   * n1 has since grown by `more` entries.
+   */
   function pinning(more: number, snapshotPinnedEntriesMax: number): Cluster {
     const cluster = new Cluster(['n1', 'n2', 'n3'], {
       options: { ...chunk, snapshotPinnedEntriesMax, catchUpTimeoutMs: 5000 },
@@ -338,7 +350,7 @@ describe('a peer in the middle of a transfer', () => {
   }
   const floor = (cluster: Cluster): Index => cluster.core('n1').state.log.floorIndex;
 
-  test('keeps the entries after its snapshot', () => {
+  test('does not compact the entries after that snapshot', () => {
     const cluster = pinning(5, 5);
     expect(floor(cluster)).toBe(7);
     cluster.compact('n1');
@@ -347,11 +359,11 @@ describe('a peer in the middle of a transfer', () => {
     cluster.run(2000);
     expect(cluster.replica('n3').applied).toEqual(cluster.replica('n1').applied);
     expect(cluster.core('n3').state.snapshot?.index).toBe(7);
-    // Nobody needs them any more.
+    // n3 has caught up, so the entries are no longer pinned.
     expect(floor(cluster)).toBe(12);
   });
 
-  test('keeps no more of them than snapshotPinnedEntriesMax', () => {
+  test('compacts those entries if there are more than snapshotPinnedEntriesMax', () => {
     const cluster = pinning(6, 5);
     cluster.compact('n1');
     expect(floor(cluster)).toBe(13);
@@ -360,7 +372,7 @@ describe('a peer in the middle of a transfer', () => {
     expect(cluster.replica('n3').applied).toEqual(cluster.replica('n1').applied);
   });
 
-  test('keeps them no longer than it gets further', () => {
+  test('compacts those entries once the transfer stops making progress', () => {
     const cluster = pinning(5, 1000);
     cluster.compact('n1');
     const noChunks = {

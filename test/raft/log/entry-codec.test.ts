@@ -11,7 +11,7 @@ const memberFields = {
   address: fc.string(),
 };
 const member = fc.record(memberFields);
-/** A member without metadata has no such key at all. */
+/** Generates members with and without metadata. A member without metadata has no `metadata` key. */
 const listed = fc.oneof(
   member,
   fc.record({
@@ -43,7 +43,7 @@ const entry: fc.Arbitrary<Entry> = fc.oneof(
 );
 
 describe('the entry payload codec', () => {
-  it('gives back every entry', () => {
+  it('round-trips every entry', () => {
     fc.assert(
       fc.property(entry, (e) => {
         expect(decodeEntryPayload(e.kind, e.index, e.term, encodeEntryPayload(e))).toEqual(e);
@@ -51,7 +51,7 @@ describe('the entry payload codec', () => {
     );
   });
 
-  it('never copies a command', () => {
+  it("never copies a command's payload", () => {
     const payload = bytes('put x 1');
     expect(encodeEntryPayload({ kind: 'command', index: 1, term: 1, payload })).toBe(payload);
     expect(decodeEntryPayload('command', 1, 1, payload)).toMatchObject({ payload });
@@ -74,28 +74,28 @@ describe('the entry payload codec', () => {
 
   const good = '{"id":"1.1","voters":[],"outgoing":[],"learners":[],"retired":[]}';
   it.each([
-    ['not JSON', '{', /not JSON/],
-    ['not an object', '[]', /not an object/],
+    ['invalid JSON', '{', /not JSON/],
+    ['JSON that is not an object', '[]', /not an object/],
     ['an unknown key', `{"clusterId":"0123456789abcdef","configuration":${good},"more":1}`, /unknown more/],
     ['no cluster id', `{"configuration":${good}}`, /clusterId is missing/],
-    ['a wrong cluster id', `{"clusterId":"xyz","configuration":${good}}`, /clusterId is "xyz"/],
+    ['an invalid cluster id', `{"clusterId":"xyz","configuration":${good}}`, /clusterId is "xyz"/],
     [
-      'members that are no list',
+      'voters that are not an array',
       '{"clusterId":"0123456789abcdef","configuration":{"id":"1.1","voters":1,"outgoing":[],"learners":[]}}',
       /voters is not a list/,
     ],
     [
-      'a member with an impossible id',
+      'an invalid member id',
       '{"clusterId":"0123456789abcdef","configuration":{"id":"1.1","voters":[{"id":"a b","incarnation":"0123456789abcdef","address":""}],"outgoing":[],"learners":[]}}',
       /voters\[0\]\.id is "a b"/,
     ],
-  ])('refuses a configuration with %s and says why', (_, text, reason) => {
+  ])('refuses a configuration with %s and gives the reason', (_, text, reason) => {
     const decode = () => decodeEntryPayload('configuration', 1, 1, bytes(text));
     expect(decode).toThrow(MalformedEntry);
     expect(decode).toThrow(reason);
   });
 
-  it('refuses invalid UTF-8, a no-op with bytes, and impossible positions', () => {
+  it('refuses invalid UTF-8, a no-op with a payload, and an invalid index or term', () => {
     expect(() => decodeEntryPayload('configuration', 1, 1, new Uint8Array([0xff]))).toThrow(/UTF-8/);
     expect(() => decodeEntryPayload('noop', 1, 1, bytes('x'))).toThrow(/no-op/);
     expect(() => decodeEntryPayload('noop', 0, 1, bytes(''))).toThrow(/index 0/);

@@ -4,7 +4,7 @@ import { entryBytes, heldBytes } from '../../../src/raft/log/entry-size.ts';
 import { ChangingCluster } from '../changing-cluster.ts';
 import { command, configurationEntry, votersOf } from '../sample-log.ts';
 
-test('an entry counts as what it takes, a configuration among them', () => {
+test('the size of an entry is its payload plus a fixed overhead, also for a configuration entry', () => {
   const founding = configurationEntry(votersOf('n1', 'n2'));
   expect(entryBytes(command(1, 1, 'four'))).toBe(20);
   expect(entryBytes({ kind: 'noop', index: 2, term: 1 })).toBe(16);
@@ -12,7 +12,7 @@ test('an entry counts as what it takes, a configuration among them', () => {
   expect(heldBytes(founding)).toBe(448 + entryBytes(founding));
 });
 
-test('a member that was away gets configurations in messages no larger than they may be', () => {
+test('a lagging member receives configuration entries in messages of at most messageBytesMax', () => {
   const cluster = new ChangingCluster('abc', '', { messageBytesMax: 10_000 });
   cluster.elect('a');
   cluster.run(300);

@@ -37,7 +37,7 @@ function logOfTerms(terms: readonly Term[]): LogState {
   return log;
 }
 
-/** Terms that never fall, as in every log. */
+/** Generates a non-decreasing sequence of terms, as in any Raft log. */
 const terms = fc.array(fc.constantFrom(0, 0, 0, 1, 2), { maxLength: 25 }).map((steps) => {
   let term = 1;
   return steps.map((step) => {
@@ -46,8 +46,8 @@ const terms = fc.array(fc.constantFrom(0, 0, 0, 1, 2), { maxLength: 25 }).map((s
   });
 });
 
-describe('terms of a log', () => {
-  test('are found as in a plain list', () => {
+describe('term lookup in a log', () => {
+  test('agrees with a plain array', () => {
     fc.assert(
       fc.property(terms, (list) => {
         const log = logOfTerms(list);
@@ -59,7 +59,7 @@ describe('terms of a log', () => {
     );
   });
 
-  test('survive a forgotten beginning as in a plain list', () => {
+  test('agrees with a plain array after a prefix is compacted', () => {
     fc.assert(
       fc.property(terms, fc.array(fc.nat(25), { minLength: 1, maxLength: 3 }), (list, cuts) => {
         const log = logOfTerms(list);
@@ -85,7 +85,7 @@ describe('terms of a log', () => {
     );
   });
 
-  test('of a log that was evicted beyond its new floor stay as they are', () => {
+  test('is unaffected when the cache was evicted beyond the new floor, and starts afresh after a reset', () => {
     const log = logOfTerms([1, 1, 2, 2, 3]);
     evict(log, 4, 0);
     dropPrefix(log, 2);
@@ -105,7 +105,7 @@ describe('terms of a log', () => {
     expect(log.runs).toEqual([{ term: 4, firstIndex: 10 }]);
   });
 
-  test('below the floor are unknown, at the floor known', () => {
+  test('returns the term at the floor, and null below it', () => {
     const log: LogState = {
       ...noLog(),
       floorIndex: 5,
@@ -116,7 +116,7 @@ describe('terms of a log', () => {
     expect([4, 5, 6, 7, 8].map((index) => termAt(log, index))).toEqual([null, 2, 3, 3, null]);
   });
 
-  test('survive a cut as in a plain list', () => {
+  test('agrees with a plain array after a suffix is truncated', () => {
     fc.assert(
       fc.property(terms, fc.nat(25), (list, keep) => {
         const log = logOfTerms(list);
@@ -128,8 +128,8 @@ describe('terms of a log', () => {
   });
 });
 
-describe('a log is up to date for a vote', () => {
-  //  own terms     last index  last term  enough
+describe("isUpToDate compares a candidate's log with the local log", () => {
+  // Columns: local terms, candidate's last index, candidate's last term, expected result.
   test.each([
     [[1, 1, 2], 3, 2, true],
     [[1, 1, 2], 2, 2, false],
@@ -138,13 +138,13 @@ describe('a log is up to date for a vote', () => {
     [[1, 1, 2], 1, 3, true],
     [[], 0, 0, true],
     [[1], 0, 0, false],
-  ])('own %j against (%i, term %i): %s', (own, index, term, expected) => {
+  ])('local terms %j, candidate at index %i in term %i: %s', (own, index, term, expected) => {
     expect(isUpToDate(logOfTerms(own), index, term)).toBe(expected);
   });
 });
 
-describe('the first entry that is not held', () => {
-  //  own terms       sent from  sent terms  held
+describe('countHeld counts the leading entries of a message that the log already has', () => {
+  // Columns: local terms, first index sent, terms sent, expected count.
   test.each([
     [[1, 1, 1], 4, [1, 1], 0],
     [[1, 1, 1], 2, [1, 1], 2],
@@ -152,12 +152,12 @@ describe('the first entry that is not held', () => {
     [[1, 1, 2, 2], 2, [1, 3], 1],
     [[1, 1, 2, 2], 3, [3, 3], 0],
     [[1, 1, 2, 2], 3, [], 0],
-  ])('own %j, sent from %i %j: %i are held', (own, from, sent, held) => {
+  ])('local terms %j, sent from index %i with terms %j: %i', (own, from, sent, held) => {
     const entries = sent.map((term, position) => command(from + position, term));
     expect(countHeld(logOfTerms(own), entries)).toBe(held);
   });
 
-  test('is what comparing one by one finds', () => {
+  test('agrees with comparing the entries one by one', () => {
     fc.assert(
       fc.property(terms, terms, fc.nat(25), (own, sent, after) => {
         const from = Math.min(after, own.length) + 1;
@@ -170,19 +170,22 @@ describe('the first entry that is not held', () => {
   });
 });
 
-describe('the last index whose term is not after a term', () => {
-  //  terms                            up to  term   found
+describe('lastIndexNotAfterTerm', () => {
+  // Columns: terms of the log, highest index, highest term, expected index, expected term.
   test.each([
     [[1, 1, 1, 1, 4, 4, 4, 4, 4], 9, 2, 4, 1],
     [[1, 1, 2, 2, 2, 2, 2, 2, 2, 5], 4, 1, 2, 1],
     [[1, 1, 1], 9, 5, 3, 1],
     [[3, 3], 2, 2, 0, 0],
     [[], 7, 7, 0, 0],
-  ])('of %j, up to %i and term %i, is (%i, term %i)', (list, upTo, term, index, found) => {
-    expect(lastIndexNotAfterTerm(logOfTerms(list), upTo, term)).toEqual({ index, term: found });
-  });
+  ])(
+    'for terms %j, up to index %i and term %i, returns index %i in term %i',
+    (list, upTo, term, index, found) => {
+      expect(lastIndexNotAfterTerm(logOfTerms(list), upTo, term)).toEqual({ index, term: found });
+    },
+  );
 
-  test('is what searching one by one finds, and never skips a place where the logs agree', () => {
+  test('agrees with a linear search, and never skips an index at which two logs match', () => {
     fc.assert(
       fc.property(terms, terms, fc.nat(25), (follower, leader, at) => {
         const probed = Math.min(at, leader.length);
@@ -205,7 +208,7 @@ describe('the last index whose term is not after a term', () => {
   });
 });
 
-describe('the cache', () => {
+describe('the entry cache', () => {
   const size = entryBytes(command(1, 1, 'x'));
   const held = heldBytes(command(1, 1, 'x'));
   const filled = (count: number): LogState => {
@@ -215,7 +218,7 @@ describe('the cache', () => {
   };
   const indexes = (entries: readonly Entry[] | undefined | null) => entries?.map(({ index }) => index);
 
-  test('gives a range only if it has all of it', () => {
+  test('returns a range only if all of it is cached', () => {
     const log = filled(10);
     evict(log, 10, held * 4);
     expect(firstCachedIndex(log)).toBe(8);
@@ -224,14 +227,14 @@ describe('the cache', () => {
     expect(cachedRange(log, 8, 11)).toBe(null);
   });
 
-  test('never evicts above the limit, however full it is', () => {
+  test('never evicts entries beyond the given index, even when over its byte limit', () => {
     const log = filled(10);
     evict(log, 5, held);
     expect(firstCachedIndex(log)).toBe(6);
     expect(cacheBytes(log)).toBe(held * 5);
   });
 
-  test('waits until a quarter can go, because removing moves the rest', () => {
+  test('evicts only when a quarter of its entries can go, because eviction moves the remaining ones', () => {
     const log = filled(16);
     evict(log, 3, held);
     expect(firstCachedIndex(log)).toBe(1);
@@ -239,7 +242,7 @@ describe('the cache', () => {
     expect(firstCachedIndex(log)).toBe(5);
   });
 
-  test('fills a batch up to its bytes, and gives one entry at least', () => {
+  test('fills a batch up to the byte limit, with at least one entry', () => {
     const log = filled(10);
     expect(indexes(cachedBatch(log, 3, size * 3)?.entries)).toEqual([3, 4, 5]);
     expect(indexes(cachedBatch(log, 3, size * 3 - 1)?.entries)).toEqual([3, 4]);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { payloadEntry } from '../../../src/raft/log/payload-entry.ts';
 
-it('an entry with a payload is plain data, with its keys in the order of a literal', () => {
+it('payloadEntry returns a plain object with the same key order as an object literal', () => {
   const payload = new Uint8Array([1]);
   const entry = payloadEntry('session', 3, 2, payload);
   expect(Object.getPrototypeOf(entry)).toBe(Object.prototype);

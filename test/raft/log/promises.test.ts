@@ -15,7 +15,7 @@ function heartbeat(n1: Single, from: string, term: Term, round: number): Single 
   return n1.hear(from, { kind: 'Heartbeat', term, round, leaderCommit: 0, freshness: null });
 }
 
-/** Has told n2, the leader of term 1, that it holds entry 1. */
+/** Returns a follower that has acknowledged entry 1 to n2, the leader of term 1. */
 function follower(boot = 1): Single {
   const n1 = new Single({ boot });
   append(n1, 'n2', 1, [1, 1], []);
@@ -31,8 +31,8 @@ const accepted = (term: Term, matchIndex: Index, verifiedIndex = matchIndex): Ap
   verifiedIndex,
 });
 
-describe('what is said follows from what is durable', () => {
-  test('a granted vote waits for its write, and a refused one does not', () => {
+describe("a replica's responses depend on what is durable", () => {
+  test('a granted vote is sent only after its write completes, and a refusal is sent at once', () => {
     const n1 = new Single();
     n1.now = 600;
     n1.hear('n2', {
@@ -57,7 +57,7 @@ describe('what is said follows from what is durable', () => {
     expect(n1.said()).toEqual([]);
   });
 
-  test('a vote that was overtaken by a later term is never said', () => {
+  test('a vote is never sent if a higher term arrives before its write completes', () => {
     const n1 = new Single();
     n1.now = 600;
     n1.hear('n2', {
@@ -72,7 +72,7 @@ describe('what is said follows from what is durable', () => {
     expect(n1.state.durable.hardState).toEqual({ term: 3, votedFor: null });
   });
 
-  test('nothing is acknowledged before the term is durable, a heartbeat included', () => {
+  test('no append or heartbeat is acknowledged before the term is durable', () => {
     const n1 = new Single();
     heartbeat(n1, 'n2', 2, 1);
     append(n1, 'n2', 2, [1, 1], []);
@@ -91,14 +91,14 @@ describe('what is said follows from what is durable', () => {
     ]);
   });
 
-  test('a rejection may leave at once', () => {
+  test('an AppendEntries rejection is sent without waiting for a write', () => {
     const n1 = new Single();
     append(n1, 'n2', 2, [5, 1], []);
     expect(n1.said()).toMatchObject([{ accepted: false, term: 2, rejectedIndex: 5, hintIndex: 1 }]);
     expect(n1.writes.length).toBe(1);
   });
 
-  test('entries are acknowledged when durable, several appends by one answer', () => {
+  test('entries are acknowledged once durable, with one response for several appends', () => {
     const n1 = follower();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
     append(n1, 'n2', 1, [2, 1], [command(3, 1)]);
@@ -112,7 +112,7 @@ describe('what is said follows from what is durable', () => {
     expect(n1.said()).toEqual([accepted(1, 4)]);
   });
 
-  test('a heartbeat in between is answered with what is durable, and says what merely arrived', () => {
+  test('a heartbeat response reports the durable index and the verified index separately', () => {
     const n1 = follower();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
     heartbeat(n1, 'n2', 1, 7);
@@ -129,7 +129,7 @@ describe('what is said follows from what is durable', () => {
     ]);
   });
 
-  test('an append that comes again is answered again, and changes nothing', () => {
+  test('a duplicate AppendEntries is acknowledged again and writes nothing', () => {
     const n1 = new Single();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]).persistAll();
     n1.said();
@@ -138,7 +138,7 @@ describe('what is said follows from what is durable', () => {
     expect(n1.writes).toEqual([]);
   });
 
-  test('what lies durably in the log, but was not compared with this leader’s, is not acknowledged', () => {
+  test("durable entries are not acknowledged until they are verified against the current leader's log", () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2]) });
     append(n1, 'n2', 2, [2, 1], []);
     expect(n1.said()).toEqual([accepted(2, 2)]);
@@ -146,7 +146,7 @@ describe('what is said follows from what is durable', () => {
     expect(n1.said()).toMatchObject([{ matchIndex: 2, verifiedIndex: 2 }]);
   });
 
-  test('a new term begins with nothing verified', () => {
+  test('the verified index resets to 0 in a new term', () => {
     const n1 = new Single();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]).persistAll();
     n1.said();
@@ -156,8 +156,8 @@ describe('what is said follows from what is durable', () => {
     ]);
   });
 
-  test('a write of an older leader never makes its successor believe that its own entries are durable', () => {
-    // The ABA race: 2, 3 of term 1 are being written while 2, 3 of term 2 take their place.
+  test("completing the write of an old leader's entries does not acknowledge the entries that replaced them", () => {
+    // The ABA race: entries 2 and 3 of term 1 are still being written when those of term 2 replace them.
     const n1 = new Single();
     append(n1, 'n2', 1, [1, 1], [command(2, 1), command(3, 1)]);
     append(n1, 'n3', 2, [1, 1], [command(2, 2), command(3, 2)]);
@@ -172,7 +172,7 @@ describe('what is said follows from what is durable', () => {
     expect(n1.said()).toEqual([accepted(2, 3)]);
   });
 
-  test('a cut lowers what was durable already', () => {
+  test('truncation lowers the durable index', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     append(n1, 'n2', 2, [1, 1], [command(2, 2)]);
     expect(n1.state.durable.index).toBe(1);
@@ -180,7 +180,7 @@ describe('what is said follows from what is durable', () => {
     expect(n1.state.durable.index).toBe(2);
   });
 
-  test('a completion that comes twice, out of the blue, or from an earlier boot is a no-op', () => {
+  test('a duplicate, unknown or earlier-boot write completion is ignored', () => {
     const n1 = follower(2);
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
     append(n1, 'n2', 1, [2, 1], [command(3, 1)]);
@@ -195,7 +195,7 @@ describe('what is said follows from what is durable', () => {
     expect(n1.said()).toEqual([accepted(1, 3)]);
   });
 
-  test('everything of one turn is one write', () => {
+  test('the term, truncation and entries of one message go into one write', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     append(n1, 'n2', 4, [1, 1], [command(2, 3), command(3, 4)]);
     expect(n1.writes).toMatchObject([{ hardState: { term: 4, votedFor: null }, cutFrom: 2 }]);
@@ -205,7 +205,7 @@ describe('what is said follows from what is durable', () => {
     ]);
   });
 
-  test('much of one turn is several writes of a mebibyte or less, the first with the cut', () => {
+  test('a large append is split into writes of at most 1 MiB, with the truncation in the first', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     const half = 'x'.repeat(512 * 1024 - 16);
     append(
@@ -229,7 +229,7 @@ describe('what is said follows from what is durable', () => {
     expect(n1.said()).toEqual([accepted(4, 5, 6)]);
   });
 
-  test('a leader replicates what its own disk does not hold yet, and does not count itself for it', () => {
+  test('a leader replicates an entry before persisting it, and counts itself only afterwards', () => {
     const n1 = new Single().lead();
     n1.core.propose(n1.now, [{ kind: 'noop' }]);
     n1.drain();
@@ -244,7 +244,7 @@ describe('what is said follows from what is durable', () => {
 });
 
 describe('after a failed write', () => {
-  test('a leader steps down and the core says and does nothing any more', () => {
+  test('a leader steps down, and the core ignores all further input', () => {
     const n1 = new Single().lead();
     n1.core.propose(n1.now, [{ kind: 'noop' }]);
     n1.core.writeFailed(n1.now);
@@ -268,7 +268,7 @@ describe('after a failed write', () => {
     expect(n1.state.hardState.term).toBe(2);
   });
 
-  test('an owed acknowledgement is never said', () => {
+  test('a pending acknowledgement is never sent', () => {
     const n1 = follower();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
     const [write] = n1.writes;

@@ -5,8 +5,8 @@ import { Single } from '../single.ts';
 
 const payload = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(1);
 
-describe('an entry of a session', () => {
-  it('is charged like a command of as many bytes', () => {
+describe('a session entry', () => {
+  it('has the same size as a command with an equally long payload', () => {
     const place = { index: 1, term: 1 };
     for (const bytes of [0, 1, 1_000]) {
       const session = entryBytes({ kind: 'session', ...place, payload: payload(bytes) });
@@ -14,7 +14,7 @@ describe('an entry of a session', () => {
     }
   });
 
-  it('is appended as it was proposed, among commands, and counts until it is committed', () => {
+  it('is appended in order among commands, and counts towards the uncommitted bytes until it commits', () => {
     const n1 = new Single().lead();
     const before = uncommittedBytes(n1.state);
     const result = n1.core.propose(n1.now, [

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { configurationEntry, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
-test('a replica that learns from its first append that it is a voter campaigns when nothing follows', () => {
+test('an empty replica starts its election timer when its first AppendEntries makes it a voter', () => {
   const n1 = new Single({ entries: [] });
   expect(n1.core.deadline).toBeNull();
   n1.hear('n2', {

@@ -3,19 +3,29 @@ import type { JoinOutcome } from '../../../src/raft/message.ts';
 import { among, ChangingCluster } from '../changing-cluster.ts';
 import { clusterId, group, memberOf, replica } from '../sample-log.ts';
 
-/** What looks right and goes wrong when changes, silence and clocks meet: each was found as a failing schedule. */
+/**
+ * Regression tests for interactions between membership changes, unreachable members and clock jumps. Each was
+ * found as a failing schedule.
+ */
 
-/** `id` asks to be let in, as that life and boot of it, and is answered by `to`. */
+/**
+ * Delivers a JoinRequest to `to` from the given disk generation and boot of a server, and returns the answer.
+ */
 function ask(
   cluster: ChangingCluster,
   to: string,
-  from: { readonly id: string; readonly life: number; readonly boot?: number; readonly address?: string },
+  from: {
+    readonly id: string;
+    readonly generation: number;
+    readonly boot?: number;
+    readonly address?: string;
+  },
 ): JoinOutcome | undefined {
-  const { id, life, boot = 1, address = `${id}:1` } = from;
+  const { id, generation, boot = 1, address = `${id}:1` } = from;
   cluster.core(to).receive(cluster.now, {
     clusterId,
     group,
-    from: replica(id, boot, life),
+    from: replica(id, boot, generation),
     to: { id: to, incarnation: null },
     message: { kind: 'JoinRequest', address, metadata: {}, lastLogIndex: 0 },
   });
@@ -23,7 +33,9 @@ function ask(
   return cluster.eventsOf(to, 'newcomer').at(-1)?.answer;
 }
 
-/** The second life of a server, which holds the leader's whole log at once. */
+/**
+ * Delivers a heartbeat response in which the second incarnation of `id` acknowledges the leader's entire log.
+ */
 function catchUp(cluster: ChangingCluster, leader: string, id: string): void {
   const { state } = cluster.core(leader);
   const { lastIndex } = state.log;
@@ -45,17 +57,17 @@ function catchUp(cluster: ChangingCluster, leader: string, id: string): void {
   cluster.drain(cluster.replica(leader));
 }
 
-/** Message by message, until the joint configuration is in force on `leader`. */
+/** Delivers messages one at a time until the joint configuration is in effect on `leader`. */
 function untilJoint(cluster: ChangingCluster, leader: string): void {
   for (let step = 0; cluster.configurationOf(leader).outgoing.length === 0; step += 1) {
-    if (step > 2000) throw new Error('it never becomes joint');
+    if (step > 2000) throw new Error('the leader never entered the joint configuration');
     const [envelope] = cluster.network;
     if (envelope === undefined) cluster.fire(leader);
     else cluster.deliver(envelope);
   }
 }
 
-describe('the only voter, being replaced', () => {
+describe('a sole voter that is being replaced', () => {
   const replacing = (): ChangingCluster => {
     const cluster = new ChangingCluster('a', 'b');
     cluster.elect('a');
@@ -64,7 +76,7 @@ describe('the only voter, being replaced', () => {
     return cluster;
   };
 
-  test('does not decide alone in the joint configuration, and campaigns until it is heard', () => {
+  test('cannot win an election alone in the joint configuration, and a leader is elected once messages flow again', () => {
     const cluster = replacing();
     cluster.network = [];
     cluster.crash('a');
@@ -75,7 +87,7 @@ describe('the only voter, being replaced', () => {
     expect(cluster.leaders).toHaveLength(1);
   });
 
-  test('goes back to itself when its successor is not heard', () => {
+  test('aborts the change and stays leader when its successor is unreachable', () => {
     const cluster = replacing();
     cluster.run(10_000, () => false);
     expect(cluster.membersAt('a')).toBe('a||');
@@ -84,8 +96,8 @@ describe('the only voter, being replaced', () => {
   });
 });
 
-describe('new voters that are gone in the joint configuration', () => {
-  test('are left behind for the old ones, as long as their leader leads', () => {
+describe('when the new voters become unreachable in the joint configuration', () => {
+  test('the leader aborts the change and returns to the old voters', () => {
     const cluster = new ChangingCluster('ab', 'cd');
     cluster.elect('a');
     cluster.run(500);
@@ -97,7 +109,7 @@ describe('new voters that are gone in the joint configuration', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['a']);
   });
 
-  test('and the leader steps down when the old ones do not answer either', () => {
+  test('the leader steps down if the old voters are unreachable too', () => {
     const cluster = new ChangingCluster('ab', 'cd');
     cluster.elect('a');
     cluster.run(500);
@@ -109,8 +121,8 @@ describe('new voters that are gone in the joint configuration', () => {
   });
 });
 
-describe('a member removed and added again as the same pair', () => {
-  test('passes its removal while it catches up, and is not out', () => {
+describe('a member that is removed and added again with the same incarnation', () => {
+  test('does not consider itself removed when it replays its removal while catching up', () => {
     const cluster = new ChangingCluster('abc', '', { messageBytesMax: 64 });
     cluster.elect('a');
     cluster.run(500);
@@ -126,7 +138,7 @@ describe('a member removed and added again as the same pair', () => {
     expect(cluster.eventsOf('c', 'removed')).toEqual([]);
   });
 
-  test('nor where its leader dies just when its log ends with the removal', () => {
+  test('does not consider itself removed when the leader crashes just after replicating the removal to it', () => {
     const cluster = new ChangingCluster('abcd', '', { messageBytesMax: 200, inflightMessagesMax: 1 });
     cluster.elect('a');
     cluster.run(300);
@@ -149,8 +161,8 @@ describe('a member removed and added again as the same pair', () => {
   });
 });
 
-describe('new members of which one is well and one is not', () => {
-  test('are given up in time, however much is written meanwhile', () => {
+describe('adding voters when one of them cannot catch up', () => {
+  test('is aborted after catchUpTimeoutMs, even if the other keeps receiving new entries', () => {
     const cluster = new ChangingCluster('abc', 'de');
     cluster.elect('a');
     cluster.run(500);
@@ -168,7 +180,7 @@ describe('new members of which one is well and one is not', () => {
     expect(cluster.outcome('a')).toBe('aborted');
   });
 
-  test('are waited for again when they fall behind', () => {
+  test('does not enter the joint configuration if a voter that had caught up falls behind again', () => {
     const cluster = new ChangingCluster('ab', 'de');
     cluster.elect('a');
     cluster.run(500);
@@ -185,7 +197,7 @@ describe('new members of which one is well and one is not', () => {
     expect(cluster.history('a')).not.toContain('abde|ab|');
   });
 
-  test('are given up when their snapshot never verifies', () => {
+  test('is aborted when the snapshot never passes its digest check', () => {
     const cluster = new ChangingCluster('abc', 'd', { snapshotChunkBytes: 400 });
     cluster.elect('a');
     cluster.run(500);
@@ -200,17 +212,17 @@ describe('new members of which one is well and one is not', () => {
   });
 });
 
-describe('a replacement begun for silence', () => {
+describe('automatic replacement of an unresponsive member', () => {
   const silentFor600Ms = (): ChangingCluster => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(3000);
     cluster.run(600, among('ac'));
-    expect(ask(cluster, 'a', { id: 'b', life: 2 })).toBe('replacing');
+    expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
     return cluster;
   };
 
-  test('ends when the silent member speaks', () => {
+  test('is aborted when the old incarnation responds again', () => {
     const cluster = silentFor600Ms();
     cluster.run(2000, ({ to }) => to.incarnation !== 'b-incarnation-2');
     expect(cluster.outcome('a')).toBe('aborted');
@@ -218,20 +230,20 @@ describe('a replacement begun for silence', () => {
     expect(cluster.configurationOf('a').retired).toEqual([]);
   });
 
-  test('retires nobody in words before it is committed', () => {
+  test('does not report the old incarnation as retired before the change is committed', () => {
     const cluster = silentFor600Ms();
     cluster.run(200, among('ac'));
     for (let round = 0; round < 3; round += 1) catchUp(cluster, 'a', 'b');
     expect(cluster.configurationOf('a').outgoing).not.toEqual([]);
-    expect(ask(cluster, 'a', { id: 'b', life: 1 })).toBe('listed');
+    expect(ask(cluster, 'a', { id: 'b', generation: 1 })).toBe('listed');
     cluster.abort('a');
-    expect(ask(cluster, 'a', { id: 'b', life: 2 })).toBe('waiting-for-change');
+    expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('waiting-for-change');
   });
 
-  test('is not begun because the leader itself stood still', () => {
+  test('does not start when the member only seems unresponsive because the leader was paused', () => {
     for (const stray of [
-      { id: 'b', life: 2 },
-      { id: 'b', life: 1, boot: 2, address: 'elsewhere:1' },
+      { id: 'b', generation: 2 },
+      { id: 'b', generation: 1, boot: 2, address: 'elsewhere:1' },
     ]) {
       const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
       cluster.elect('a');
@@ -244,19 +256,19 @@ describe('a replacement begun for silence', () => {
     }
   });
 
-  test('goes on with the life that is heard when an earlier one is gone', () => {
+  test('continues with the newest incarnation when the member is wiped a second time', () => {
     const cluster = new ChangingCluster('abcde');
     cluster.elect('a');
     cluster.run(2000);
     cluster.wipe('b');
     cluster.run(1500, among('acde'));
-    expect(ask(cluster, 'a', { id: 'b', life: 2 })).toBe('replacing');
+    expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
     cluster.run(300, among('acde'));
     cluster.crash('a');
     cluster.run(5000, among('cde'));
     const second = cluster.leaders[0]?.id ?? '';
     cluster.wipe('b');
-    expect(ask(cluster, second, { id: 'b', life: 3 })).toBe('replacing');
+    expect(ask(cluster, second, { id: 'b', generation: 3 })).toBe('replacing');
     cluster.run(300, among('cde'));
     cluster.start('a');
     cluster.crash(second);
@@ -270,13 +282,13 @@ describe('a replacement begun for silence', () => {
   });
 });
 
-test('who was demoted while it came back emptied is replaced as a learner', () => {
+test('a wiped member that is demoted while it rejoins is replaced as a learner', () => {
   const cluster = new ChangingCluster('abcd');
   cluster.elect('a');
   cluster.run(2000);
   cluster.wipe('b');
   cluster.run(1500, among('acd'));
-  expect(ask(cluster, 'a', { id: 'b', life: 2 })).toBe('replacing');
+  expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
   cluster.run(300, among('acd'));
   cluster.crash('a');
   cluster.run(5000, among('cd'));
@@ -290,7 +302,7 @@ test('who was demoted while it came back emptied is replaced as a learner', () =
   ]);
 });
 
-test('a change that waits for a member which lost its disk is given up for its return', () => {
+test('a change that is waiting for a wiped member is aborted so that the member can rejoin', () => {
   const cluster = new ChangingCluster('abc', 'd');
   cluster.elect('a');
   cluster.run(2000);
@@ -301,15 +313,15 @@ test('a change that waits for a member which lost its disk is given up for its r
   cluster.propose('a', 'what it lacks');
   cluster.change('a', { promote: ['d'] });
   cluster.run(3000);
-  expect(ask(cluster, 'a', { id: 'd', life: 2 })).toBe('waiting-for-change');
+  expect(ask(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-change');
   expect(cluster.eventsOf('a', 'membership-ended').at(-1)).toMatchObject({
     outcome: 'aborted',
     reason: 'd lost its disk, and asks to be let in again',
   });
-  expect(ask(cluster, 'a', { id: 'd', life: 2 })).toBe('replacing');
+  expect(ask(cluster, 'a', { id: 'd', generation: 2 })).toBe('replacing');
 });
 
-test('nor is one begun that would wait for it', () => {
+test('a change is refused if it would have to wait for a wiped member', () => {
   const cluster = new ChangingCluster('ab', 'd', { replacement: 'approved' });
   cluster.elect('a');
   cluster.run(2000);
@@ -317,7 +329,7 @@ test('nor is one begun that would wait for it', () => {
   cluster.run(2000);
   cluster.wipe('d');
   cluster.run(3000);
-  expect(ask(cluster, 'a', { id: 'd', life: 2 })).toBe('waiting-for-operator');
+  expect(ask(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
   expect(cluster.change('a', { promote: ['d'] })).toMatchObject({
     accepted: false,
     reason: 'change-in-progress',
@@ -325,37 +337,37 @@ test('nor is one begun that would wait for it', () => {
   });
 });
 
-test('an earlier life that had asked to be let in is no newer one than that which is let in', () => {
+test('an old JoinRequest from an earlier incarnation does not abort the addition of the current one', () => {
   const cluster = new ChangingCluster('abc', 'd');
   cluster.elect('a');
   cluster.run(2000);
-  expect(ask(cluster, 'a', { id: 'd', life: 1 })).toBe('waiting-for-operator');
+  expect(ask(cluster, 'a', { id: 'd', generation: 1 })).toBe('waiting-for-operator');
   cluster.wipe('d');
   cluster.run(500);
-  expect(ask(cluster, 'a', { id: 'd', life: 2 })).toBe('waiting-for-operator');
+  expect(ask(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
   cluster.run(500);
   cluster.change('a', { add: [{ ...memberOf('d'), incarnation: 'd-incarnation-2' }] });
-  // Committed before it answers for the first time.
+  // The entry that adds d is committed before d responds for the first time.
   cluster.run(100, among('abc'));
   cluster.run(3000);
   expect(cluster.outcome('a')).toBe('completed');
 });
 
-/** Who was not heard before a pause is not heard because of it. */
-describe('a leader that stood still for a moment', () => {
+/** A pause of the leader must not make a peer that was already unreachable count as being in contact. */
+describe('a leader that was paused briefly', () => {
   const stoodStill = (cluster: ChangingCluster): void => {
     cluster.now += 450;
     cluster.run(0);
     expect(cluster.core('a').state.clockAnomalies).toBe(1);
   };
 
-  test('goes on with a member that comes back emptied', () => {
+  test('completes the replacement of a wiped member', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(2000);
     cluster.wipe('b');
     cluster.run(1000);
-    expect(ask(cluster, 'a', { id: 'b', life: 2 })).toBe('replacing');
+    expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
     stoodStill(cluster);
     cluster.run(5000);
     expect(cluster.outcome('a')).toBe('completed');
@@ -364,7 +376,7 @@ describe('a leader that stood still for a moment', () => {
     );
   });
 
-  test('and finds its old self silent though it stands still again and again', () => {
+  test("detects that a wiped member's old incarnation is gone, despite repeated pauses", () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(2000);
@@ -373,13 +385,13 @@ describe('a leader that stood still for a moment', () => {
     for (let turn = 0; turn < 10; turn += 1) {
       cluster.run(200);
       cluster.now += 390;
-      answers.add(ask(cluster, 'a', { id: 'b', life: 2 }));
+      answers.add(ask(cluster, 'a', { id: 'b', generation: 2 }));
     }
     expect(cluster.core('a').state.clockAnomalies).toBeGreaterThan(3);
     expect(answers).toContain('replacing');
   });
 
-  test('enters no joint configuration whose majority is dead', () => {
+  test('does not enter a joint configuration that has no live majority', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(2000);
@@ -392,7 +404,7 @@ describe('a leader that stood still for a moment', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['a']);
   });
 
-  test('nor because of what the dead had sent before, and waited in a socket', () => {
+  test('does not count a crashed peer as alive because of a response buffered during the pause', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(2000);
@@ -407,7 +419,7 @@ describe('a leader that stood still for a moment', () => {
     expect(cluster.history('a')).toEqual([]);
   });
 
-  test('hands over to nobody who was gone before', () => {
+  test('does not transfer leadership to a peer that crashed before the pause', () => {
     const cluster = new ChangingCluster('ab', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(2000);
@@ -418,19 +430,19 @@ describe('a leader that stood still for a moment', () => {
   });
 });
 
-describe('who speaks for the cluster', () => {
-  test('is no leader that has not heard a quorum lately', () => {
+describe('answers to a JoinRequest', () => {
+  test('a leader without recent contact with a quorum only asks the newcomer to wait', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(3000);
-    expect(ask(cluster, 'a', { id: 'x', life: 1 })).toBe('waiting-for-operator');
+    expect(ask(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-operator');
     cluster.now += 700;
-    expect(ask(cluster, 'a', { id: 'x', life: 1 })).toBe('waiting-for-change');
+    expect(ask(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-change');
   });
 });
 
-describe('a directory that went back', () => {
-  test('is told so by the leader to whom it acknowledged more', () => {
+describe('a data directory restored from an older copy', () => {
+  test('is answered with boot-went-back by a leader to which it had acknowledged more entries', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(500);
@@ -448,7 +460,7 @@ describe('a directory that went back', () => {
     expect(told).toContain('boot-went-back');
   });
 
-  test('and one that holds what it acknowledged is not, whatever else it lost', () => {
+  test('is not reported when a restart loses only unacknowledged entries', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(500);
@@ -465,7 +477,7 @@ describe('a directory that went back', () => {
     expect(told).toEqual([]);
   });
 
-  test('and was started elsewhere turns nobody away from the original, also without pre-votes', () => {
+  test("does not make the leader drop the original's messages when it runs as a clone, even without pre-vote", () => {
     const cluster = new ChangingCluster('abc', '', { preVote: false });
     cluster.elect('a');
     cluster.run(1000);

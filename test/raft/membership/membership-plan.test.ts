@@ -12,17 +12,22 @@ import { naivePlan } from '../models/naive-plan.ts';
 import { pair } from '../models/naive-quorum.ts';
 import { memberOf } from '../sample-log.ts';
 
-/** `a` is the member of that name; `a2` the same name with an emptied disk. */
+/**
+ * Parses a member's short name: `a` is the first incarnation of a, and `a2` is its incarnation after a wipe.
+ */
 function member(word: string): Member {
-  const [id = '', life = '1'] = word;
-  return { ...memberOf(id), incarnation: life === '1' ? `${id}-incarnation` : `${id}-incarnation-${life}` };
+  const [id = '', generation = '1'] = word;
+  return {
+    ...memberOf(id),
+    incarnation: generation === '1' ? `${id}-incarnation` : `${id}-incarnation-${generation}`,
+  };
 }
 
 function word({ id, incarnation }: { readonly id: string; readonly incarnation: string }): string {
   return `${id}${/-(\d)$/.exec(incarnation)?.[1] ?? ''}`;
 }
 
-/** `a b c | x | y2`: voters, learners, retired. */
+/** Parses a configuration written as `voters | learners | retired`, for example `a b c | x | y2`. */
 function configuration(text: string): Configuration {
   const [voters = [], learners = [], retired = []] = text
     .split('|')
@@ -35,45 +40,48 @@ const add = (...words: string[]): MembershipChange => ({ add: words.map(member) 
 const learner = (one: string): MembershipChange => ({ add: [{ ...member(one), role: 'learner' }] });
 const replace = (id: string, by: string): MembershipChange => ({ replace: [{ id, by: member(by) }] });
 
-/** `abd|x|a2, d catches up, joint`, or the reason it is refused for. */
+/**
+ * Plans the change and returns a summary such as `a b d | x | a2, d catches up, joint`, or the refusal
+ * reason.
+ */
 function outcome(text: string, change: MembershipChange): string {
   const plan = planMembership(configuration(text), change);
   if (!plan.accepted) return plan.reason;
   const { target, catchUp, needsJoint } = plan;
   const sets = [target.voters, target.learners, target.retired].map((set) => set.map(word).join(' '));
-  const waits = catchUp.length === 0 ? 'nobody' : catchUp.map(word).join(' ');
+  const waits = catchUp.length === 0 ? 'none' : catchUp.map(word).join(' ');
   return `${sets.join(' | ')}, ${waits} catches up, ${needsJoint ? 'joint' : 'simple'}`;
 }
 
-describe('a change of the membership', () => {
-  //  from            change                                      comes to
+describe('planning a membership change', () => {
+  // Columns: starting configuration, change, expected plan.
   test.each<[string, MembershipChange, string]>([
     ['a b c', add('d'), 'a b c d |  | , d catches up, joint'],
     ['a b c', add('d', 'e'), 'a b c d e |  | , d e catches up, joint'],
-    ['a b c', learner('d'), 'a b c | d | , nobody catches up, simple'],
+    ['a b c', learner('d'), 'a b c | d | , none catches up, simple'],
     ['a b c | d', add('d'), 'a b c d |  | , d catches up, joint'],
     ['a b c | d', { promote: ['d'] }, 'a b c d |  | , d catches up, joint'],
     ['a b c | d2 d', { promote: ['d'] }, 'a b c d2 |  | d, d2 catches up, joint'],
-    ['a b c', { demote: ['c'] }, 'a b | c | , nobody catches up, joint'],
-    ['a b c', { remove: ['c'] }, 'a b |  | , nobody catches up, joint'],
-    ['a b c | d', { remove: ['d'] }, 'a b c |  | , nobody catches up, simple'],
-    ['a b', { remove: ['b'] }, 'a |  | , nobody catches up, joint'],
+    ['a b c', { demote: ['c'] }, 'a b | c | , none catches up, joint'],
+    ['a b c', { remove: ['c'] }, 'a b |  | , none catches up, joint'],
+    ['a b c | d', { remove: ['d'] }, 'a b c |  | , none catches up, simple'],
+    ['a b', { remove: ['b'] }, 'a |  | , none catches up, joint'],
     ['a b c', { ...add('d'), remove: ['a'] }, 'b c d |  | , d catches up, joint'],
     ['a b c', replace('c', 'd'), 'a b d |  | , d catches up, joint'],
     ['a b c', replace('b', 'b2'), 'a b2 c |  | b, b2 catches up, joint'],
     ['a b c | b2', replace('b', 'b2'), 'a b2 c |  | b, b2 catches up, joint'],
-    // Emptied once more while it was coming back: neither of the earlier two stays.
+    // b was wiped again while it was rejoining, so both of its earlier incarnations are retired.
     ['a b c | b2', replace('b', 'b3'), 'a b3 c |  | b b2, b3 catches up, joint'],
-    ['a b c | d', replace('d', 'd2'), 'a b c | d2 | d, nobody catches up, simple'],
+    ['a b c | d', replace('d', 'd2'), 'a b c | d2 | d, none catches up, simple'],
     ['a b c | d', replace('c', 'd'), 'a b d |  | , d catches up, joint'],
     ['a', replace('a', 'b'), 'b |  | , b catches up, joint'],
-    ['a b c', { update: [{ id: 'b', address: 'far:1' }] }, 'a b c |  | , nobody catches up, simple'],
-    ['a b c', { update: [{ id: 'b', metadata: { zone: 'x' } }] }, 'a b c |  | , nobody catches up, simple'],
-  ])('of %s by %j comes to %s', (from, change, expected) => {
+    ['a b c', { update: [{ id: 'b', address: 'far:1' }] }, 'a b c |  | , none catches up, simple'],
+    ['a b c', { update: [{ id: 'b', metadata: { zone: 'x' } }] }, 'a b c |  | , none catches up, simple'],
+  ])('from %s, the change %j results in %s', (from, change, expected) => {
     expect(outcome(from, change)).toBe(expected);
   });
 
-  //  from            change                                      refused, since
+  // Columns: starting configuration, change, refusal reason.
   test.each<[string, MembershipChange, string]>([
     ['a b c', {}, 'nothing-to-change'],
     ['a b c', add('c'), 'nothing-to-change'],
@@ -100,11 +108,11 @@ describe('a change of the membership', () => {
     ['a', { remove: ['a'] }, 'no-voters-left'],
     ['a | b', { demote: ['a'] }, 'no-voters-left'],
     ['a b', { remove: ['a'], demote: ['b'] }, 'no-voters-left'],
-  ])('of %s by %j is refused: %s', (from, change, expected) => {
+  ])('from %s, the change %j is refused with %s', (from, change, expected) => {
     expect(outcome(from, change)).toBe(expected);
   });
 
-  test('has room for 4096 bytes of address and metadata of a member, and for no byte more', () => {
+  test('allows at most 4096 bytes of address and metadata per member', () => {
     const of = (length: number): MembershipChange => ({
       update: [{ id: 'a', address: 'x'.repeat(length - '{}'.length) }],
     });
@@ -112,7 +120,7 @@ describe('a change of the membership', () => {
     expect(outcome('a b', of(4097))).toBe('too-large');
   });
 
-  test('leads to 64 members at most', () => {
+  test('allows at most 64 members', () => {
     const many = (count: number): Configuration => ({
       ...configuration('a'),
       learners: Array.from({ length: count - 1 }, (_, at) => memberOf(`m${at}`)),
@@ -123,16 +131,16 @@ describe('a change of the membership', () => {
 });
 
 describe('a joint configuration', () => {
-  //  from            change                                      goes on to              goes back to
+  // Columns: starting configuration, change, result when completed, result when aborted.
   test.each<[string, MembershipChange, string, string]>([
     ['a b c', add('d'), 'a b c d |  | ', 'a b c |  | '],
     ['a b c', { demote: ['c'] }, 'a b | c | ', 'a b c |  | '],
     ['a b c', { demote: ['c'], remove: ['b'] }, 'a | c | ', 'a b c |  | '],
     ['a b c | d', { promote: ['d'] }, 'a b c d |  | ', 'a b c | d | '],
     ['a b c', replace('b', 'b2'), 'a b2 c |  | b', 'a b c |  | '],
-    // Neither of the two is retired again, once both are back.
+    // Aborting the change takes both earlier incarnations of b off the retired list again.
     ['a b c | b2 | e', replace('b', 'b3'), 'a b3 c |  | e b b2', 'a b c | b2 | e'],
-  ])('of %s by %j goes on to %s, and back to %s', (from, change, next, back) => {
+  ])('from %s with the change %j completes as %s and aborts to %s', (from, change, next, back) => {
     const before = configuration(from);
     const plan = planMembership(before, change);
     if (!plan.accepted) throw new Error(plan.why);
@@ -145,31 +153,40 @@ describe('a joint configuration', () => {
   });
 });
 
-describe('the plan of a change, and its naive twin', () => {
+describe('planMembership and its naive reference implementation', () => {
   const names = [...'abcd'];
-  const lives = ['', '2', '3'];
-  const anyMember = fc.tuple(fc.constantFrom(...names), fc.constantFrom(...lives)).map(([id, life]) => ({
-    ...member(`${id}${life}`),
-    address: life === '3' ? 'moved:1' : `${id}:1`,
-  }));
+  const generations = ['', '2', '3'];
+  const anyMember = fc
+    .tuple(fc.constantFrom(...names), fc.constantFrom(...generations))
+    .map(([id, generation]) => ({
+      ...member(`${id}${generation}`),
+      address: generation === '3' ? 'moved:1' : `${id}:1`,
+    }));
   const anyName = fc.constantFrom(...names);
   const few = <Item>(one: fc.Arbitrary<Item>) => fc.array(one, { maxLength: 2 });
 
-  /** Every name once, as it is; and one of the voters may be on its way back beside itself. */
+  /**
+   * Generates configurations that list each id at most once, except that one voter may also have a second
+   * incarnation that is rejoining as a learner.
+   */
   const anyConfiguration: fc.Arbitrary<Configuration> = fc
     .record({
       roles: fc.array(fc.constantFrom('voter', 'voter', 'learner', 'retired', 'stranger'), {
         minLength: names.length,
         maxLength: names.length,
       }),
-      returning: fc.constantFrom(...names, ...lives),
-      retiredLife: fc.constantFrom('', '2'),
+      returning: fc.constantFrom(...names, ...generations),
+      retiredGeneration: fc.constantFrom('', '2'),
     })
-    .map(({ roles, returning, retiredLife }) => {
+    .map(({ roles, returning, retiredGeneration }) => {
       const having = (role: string): string[] => names.filter((_, at) => roles[at] === role);
       const voters = having('voter');
       const back = voters.includes(returning) ? [`${returning}2`] : [];
-      const sets = [voters, [...having('learner'), ...back], having('retired').map((id) => id + retiredLife)];
+      const sets = [
+        voters,
+        [...having('learner'), ...back],
+        having('retired').map((id) => id + retiredGeneration),
+      ];
       return configuration(sets.map((set) => set.join(' ')).join('|'));
     })
     .filter(({ voters }) => voters.length > 0);
@@ -197,7 +214,7 @@ describe('the plan of a change, and its naive twin', () => {
     { requiredKeys: [] },
   );
 
-  test('accept the same changes, and come to the same members', () => {
+  test('accept the same changes and produce the same members', () => {
     const seen = new Map<string, number>();
     const count = (what: string) => seen.set(what, (seen.get(what) ?? 0) + 1);
     fc.assert(
@@ -219,7 +236,7 @@ describe('the plan of a change, and its naive twin', () => {
           catchUp: set(plan.catchUp),
           needsJoint: plan.needsJoint,
         }).toEqual(twin);
-        // Nobody is in twice, which no set would show.
+        // Check that no member is listed twice, which comparing sets would not reveal.
         expect(voters.length + learners.length).toBe(set([...voters, ...learners]).size);
         count(plan.needsJoint ? 'joint' : 'simple');
       }),

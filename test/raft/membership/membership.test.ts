@@ -4,7 +4,7 @@ import type { Envelope } from '../../../src/raft/message.ts';
 import { ChangingCluster, namesIn } from '../changing-cluster.ts';
 import { memberOf } from '../sample-log.ts';
 
-/** What `to` answers to c. */
+/** Delivers a JoinRequest from c to `to`, and returns the answer. */
 function askToBeLetIn(cluster: ChangingCluster, to: string, from = cluster.core('c').state.self) {
   const target = cluster.replica(to);
   target.core?.receive(cluster.now, {
@@ -18,8 +18,8 @@ function askToBeLetIn(cluster: ChangingCluster, to: string, from = cluster.core(
   return cluster.underWay('JoinAnswer', 'c').at(-1)?.answer;
 }
 
-describe('a change of the membership', () => {
-  test('adds a voter as learner, lets it catch up, and enters and leaves the joint configuration', () => {
+describe('a membership change', () => {
+  test('adds a voter as a learner first, waits for it to catch up, and then passes through the joint configuration', () => {
     const cluster = new ChangingCluster('abc', 'd');
     cluster.elect('a');
     cluster.propose('a', 'x', 'y');
@@ -32,7 +32,7 @@ describe('a change of the membership', () => {
     expect(cluster.replica('d').applied.length).toBe(cluster.replica('a').applied.length);
   });
 
-  test('removes a follower, which loses sight of its leader, waits for nothing, and is told when it asks', () => {
+  test('removes a follower, which then has no leader and no timers, and needs an operator to rejoin', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.change('a', { remove: ['c'] });
@@ -44,7 +44,7 @@ describe('a change of the membership', () => {
     expect(askToBeLetIn(cluster, 'a')).toBe('waiting-for-operator');
   });
 
-  test('removes the leader, which leads until the change is committed and steps down then', () => {
+  test('removes the leader, which steps down once the change is committed', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.change('a', { remove: ['a'] });
@@ -55,7 +55,7 @@ describe('a change of the membership', () => {
     expect(cluster.membersAt('b')).toBe('bc||');
   });
 
-  test('shrinks two to one and grows one to two', () => {
+  test('shrinks a cluster from two voters to one and grows it back to two', () => {
     const cluster = new ChangingCluster('ab');
     cluster.elect('a');
     cluster.change('a', { remove: ['b'] });
@@ -71,7 +71,7 @@ describe('a change of the membership', () => {
     expect(cluster.core('a').state.role).toBe('leader');
   });
 
-  test('is refused, with its reason, while it cannot be made', () => {
+  test('is refused with a specific reason while it cannot start', () => {
     const cluster = new ChangingCluster('abc', 'd');
     expect(cluster.change('a', { remove: ['b'] })).toMatchObject({ reason: 'not-leader' });
     cluster.elect('a', ({ message }) => message.kind !== 'AppendEntries');
@@ -83,7 +83,7 @@ describe('a change of the membership', () => {
     expect(cluster.change('a', { remove: ['b'] })).toMatchObject({ reason: 'change-in-progress' });
   });
 
-  test('is aborted while it catches up, and the old configuration stands again', () => {
+  test('can be aborted during catch-up, which restores the old configuration', () => {
     const cluster = new ChangingCluster('abc', 'd');
     cluster.crash('d');
     cluster.elect('a');
@@ -96,7 +96,7 @@ describe('a change of the membership', () => {
     expect(cluster.membersAt('b')).toBe('abc||');
   });
 
-  test('is given up when the new member gets no further', () => {
+  test('is aborted when the new member makes no progress for catchUpTimeoutMs', () => {
     const cluster = new ChangingCluster('abc', 'd');
     cluster.crash('d');
     cluster.elect('a');
@@ -108,8 +108,8 @@ describe('a change of the membership', () => {
   });
 });
 
-describe('a member that comes back emptied', () => {
-  test('is replaced by itself once its predecessor is silent, and not before', () => {
+describe('a member that restarts with a wiped disk', () => {
+  test('automatically replaces its old incarnation, but only after that has stopped responding', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(2000);
@@ -127,14 +127,14 @@ describe('a member that comes back emptied', () => {
     expect(askToBeLetIn(cluster, 'a', { id: 'c', incarnation: 'c-incarnation', boot: 9 })).toBe('retired');
   });
 
-  test('is nobody that can be removed until it took its place: a replacement that is given up leaves it asking', () => {
+  test('does not consider itself removed when its replacement is aborted, and can ask to join again', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(2000);
     cluster.wipe('c');
     cluster.run(1000);
     expect(askToBeLetIn(cluster, 'a')).toBe('replacing');
-    // It gets the log, and nobody hears that it holds it.
+    // c receives the log, but its acknowledgements are dropped.
     const holdsIt = ({ from, message }: Envelope) =>
       from.id === 'c' && 'matchIndex' in message && message.matchIndex === 3;
     cluster.run(300, (envelope) => !holdsIt(envelope));
@@ -149,7 +149,7 @@ describe('a member that comes back emptied', () => {
     expect(cluster.core('c').state.wasMember).toBe(true);
   });
 
-  test('goes on with its replacement under the next leader', () => {
+  test('completes its replacement after a leader change', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(2000);

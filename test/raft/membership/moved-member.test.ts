@@ -10,7 +10,7 @@ function ledByA(): ChangingCluster {
   return cluster;
 }
 
-/** It hears no leader, and says to this one where it is. */
+/** Delivers to leader a the JoinRequest with which `id` reports its address when no leader reaches it. */
 function ask(cluster: ChangingCluster, id: string, address: string): void {
   cluster.core('a').receive(cluster.now, {
     clusterId,
@@ -22,7 +22,7 @@ function ask(cluster: ChangingCluster, id: string, address: string): void {
   cluster.drain(cluster.replica('a'));
 }
 
-test('a newcomer that was added at a wrong address is caught up once it says the right one', () => {
+test('a newcomer that was added with a wrong address catches up once it reports the right one', () => {
   const cluster = ledByA();
   const whereBIs = (): string | undefined => {
     const { voters, learners } = cluster.configurationOf('a');
@@ -40,7 +40,7 @@ test('a newcomer that was added at a wrong address is caught up once it says the
   expect(whereBIs()).toBe('b:right');
 });
 
-test('a member that moved while others catch up stays where it is when that change is aborted', () => {
+test("a member's new address is kept when a concurrent membership change is aborted", () => {
   const cluster = ledByA();
   const arrives = ({ to }: Envelope): boolean => to.id !== 'b';
   cluster.change('a', { add: [memberOf('b')] });

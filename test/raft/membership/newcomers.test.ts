@@ -6,8 +6,8 @@ import { Single } from '../single.ts';
 const ask = (address: string) => ({ kind: 'JoinRequest', address, metadata: {}, lastLogIndex: 0 }) as const;
 const silentAfterMs = 20 * defaultRaftOptions.electionTimeoutMaxMs;
 
-describe('who asks to be let in', () => {
-  test('is tried no more once it has asked no more for long, each in its turn', () => {
+describe('a newcomer that sent a JoinRequest', () => {
+  test('is marked silent a fixed time after its own last request', () => {
     const n1 = new Single();
     const asking = () =>
       n1.state.newcomers.filter(({ isSilent }) => !isSilent).map(({ member }) => member.id);
@@ -26,7 +26,7 @@ describe('who asks to be let in', () => {
     expect(n1.state.timers.newcomers).toBeNull();
   });
 
-  test('is tried as newcomer no more once it is a member at that address', () => {
+  test('is marked silent once it becomes a member at the address that it reported', () => {
     const n1 = new Single({ configuration: votersOf('n1', 'n2') });
     for (const id of ['x', 'y']) n1.hear(id, ask(id === 'x' ? memberOf('x').address : 'corrected:1'));
     const configuration = { ...votersOf('n1', 'n2', 'x', 'y'), id: '2.1' };

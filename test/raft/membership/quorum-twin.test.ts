@@ -6,7 +6,7 @@ import { isQuorum, quorumValue } from '../../../src/raft/membership/quorum.ts';
 import { pair, quorumsOf, reachedByAQuorum, someQuorumAgrees } from '../models/naive-quorum.ts';
 import { memberOf, votersOf } from '../sample-log.ts';
 
-/** Two of the names come twice: as they were, and as they came back with an emptied disk. */
+/** The members that configurations are built from. The ids a and b also appear with a second incarnation. */
 const everybody: readonly Member[] = [
   ...[...'abcde'].map(memberOf),
   ...[...'ab'].map((id) => ({ ...memberOf(id), incarnation: `${id}-incarnation-2` })),
@@ -18,13 +18,13 @@ const anyConfiguration: fc.Arbitrary<Configuration> = fc
   .record({ voters: anySet, outgoing: fc.oneof(fc.constant([]), anySet), learners: anySet })
   .map((sets) => ({ id: '5.2', ...sets, retired: [] }));
 
-/** What each of `everybody` has reached; absent ones were never heard. */
+/** Generates the value that each of `allMembers` has reached. A member that never responded has 0. */
 const anyValues = fc
   .array(fc.option(fc.nat(6), { nil: 0 }), { minLength: everybody.length, maxLength: everybody.length })
   .map((values) => new Map(everybody.map((member, at) => [pair(member), values[at] ?? 0])));
 
-describe('the arithmetic of quorums, and its naive twin', () => {
-  test('find the same value reached by a quorum: the commit index and the round that was answered', () => {
+describe('the quorum functions and their naive reference implementation', () => {
+  test('agree on the highest value (commit index or heartbeat round) that a quorum has reached', () => {
     const seen = { nothing: 0, something: 0 };
     fc.assert(
       fc.property(anyConfiguration, anyValues, (configuration, values) => {
@@ -37,7 +37,7 @@ describe('the arithmetic of quorums, and its naive twin', () => {
     expect(Math.min(seen.nothing, seen.something)).toBeGreaterThan(100);
   });
 
-  test('find the same outcome of a vote', () => {
+  test('agree on the outcome of a vote', () => {
     const seen = { won: 0, open: 0 };
     fc.assert(
       fc.property(anyConfiguration, fc.subarray([...everybody]), (configuration, granted) => {
@@ -52,13 +52,13 @@ describe('the arithmetic of quorums, and its naive twin', () => {
   });
 });
 
-describe('what the dissertation needs of quorums', () => {
+describe('quorum properties that the dissertation relies on', () => {
   const share = (one: ReadonlySet<string>, other: ReadonlySet<string>): boolean =>
     [...one].some((member) => other.has(member));
   const decidesAlone = (member: Member, configuration: Configuration): boolean =>
     isQuorum(configuration, (one) => pair(one) === pair(member));
 
-  test('each step of a change, old, joint and new, shares a member with every quorum of the step before', () => {
+  test('every joint quorum intersects every old, joint and new quorum', () => {
     fc.assert(
       fc.property(
         fc.subarray([...everybody], { minLength: 1, maxLength: 4 }),
@@ -79,13 +79,13 @@ describe('what the dissertation needs of quorums', () => {
     );
   });
 
-  test('without the joint step an old and a new quorum may have nobody in common', () => {
+  test('without a joint configuration, an old and a new quorum can be disjoint', () => {
     const [old, next] = [votersOf('a', 'b', 'c'), votersOf('c', 'd', 'e')];
     const apart = quorumsOf(old).some((one) => quorumsOf(next).some((other) => !share(one, other)));
     expect(apart).toBe(true);
   });
 
-  test('a quorum stays one when more agree, and fails when one fewer than a majority does', () => {
+  test('a quorum plus one member is still a quorum, and a quorum minus one is judged as by the reference', () => {
     fc.assert(
       fc.property(anyConfiguration, fc.constantFrom(...everybody), (configuration, member) => {
         for (const quorum of quorumsOf(configuration)) {
@@ -100,7 +100,7 @@ describe('what the dissertation needs of quorums', () => {
     );
   });
 
-  test('learners never count, nor another incarnation of a voter', () => {
+  test('learners and other incarnations of a voter never count towards a quorum', () => {
     fc.assert(
       fc.property(anyConfiguration, (configuration) => {
         const counted = new Set([...configuration.voters, ...configuration.outgoing].map(pair));
@@ -113,7 +113,7 @@ describe('what the dissertation needs of quorums', () => {
     );
   });
 
-  test('one member decides alone exactly where it is the only voter of both sets', () => {
+  test('one member is a quorum exactly when it is the only voter in both the incoming and the outgoing set', () => {
     fc.assert(
       fc.property(anyConfiguration, (configuration) => {
         const { voters, outgoing } = configuration;

@@ -12,8 +12,8 @@ const configurationOf = (voters: string, outgoing = '', learners = ''): Configur
   retired: [],
 });
 
-describe('the value that a quorum has reached', () => {
-  //  voters  outgoing  learners  reached by each                     by a quorum
+describe('the highest value that a quorum has reached', () => {
+  // Columns: voters, outgoing voters, learners, value reached by each member, expected value.
   test.each([
     ['', '', '', {}, 0],
     ['a', '', '', { a: 7 }, 7],
@@ -27,7 +27,7 @@ describe('the value that a quorum has reached', () => {
     ['abc', 'cde', '', { a: 9, b: 9, c: 4, d: 2 }, 2],
     ['abc', 'abc', '', { a: 9, b: 5, c: 4 }, 5],
   ] as const)(
-    'of voters %s and outgoing %s, learners %s, with %j, is %i',
+    'for voters %s, outgoing voters %s and learners %s at %j is %i',
     (voters, outgoing, learners, reached, expected) => {
       const values: Record<string, number> = reached;
       const configuration = configurationOf(voters, outgoing, learners);
@@ -35,7 +35,7 @@ describe('the value that a quorum has reached', () => {
     },
   );
 
-  test('is what trying every value finds', () => {
+  test('agrees with a brute-force search', () => {
     const ids = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
     const majority = (set: string[], values: Record<string, number>, value: number): boolean =>
       set.filter((id) => (values[id] ?? 0) >= value).length * 2 > set.length;

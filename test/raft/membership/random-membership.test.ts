@@ -12,12 +12,12 @@ import { seeded } from '../seeded.ts';
 
 const IDS = [...'abcdef'];
 
-/** A cluster whose membership changes by chance, on a bad network with failing machines. */
+/** Drives a cluster through random membership changes, with an unreliable network and crashing replicas. */
 class Churn {
   readonly cluster: Cluster;
   readonly leaders = new Map<Term, string>();
   readonly committed: Entry[] = [];
-  /** Of committed configurations, oldest first. */
+  /** The committed configurations, oldest first. */
   readonly history: Configuration[] = [];
   readonly outcomes: string[] = [];
   readonly reads: ReadOracle;
@@ -30,7 +30,7 @@ class Churn {
     this.#wipes = options.wipes;
     this.cluster = new Cluster(IDS, {
       seed,
-      founders: IDS.slice(0, 1 + this.#random.integer(0, 4)),
+      initialVoters: IDS.slice(0, 1 + this.#random.integer(0, 4)),
       options: {
         messageBytesMax: 80,
         inflightMessagesMax: 3,
@@ -48,7 +48,7 @@ class Churn {
       this.reads.look(target);
       this.#check(target);
     };
-    // An only voter has led and committed since it was started, just now.
+    // A sole voter elects itself and commits during startup, before `onStep` was set.
     for (const target of this.cluster.replicas) this.#check(target);
   }
 
@@ -71,7 +71,7 @@ class Churn {
     else this.#restart(target);
   }
 
-  /** Everything heals, and what was begun comes to its end. */
+  /** Ends all faults and runs the cluster until pending changes have finished. */
   heal(): void {
     const { cluster } = this;
     for (const target of cluster.replicas) {
@@ -82,7 +82,7 @@ class Churn {
     }
     for (let turn = 0; turn < 40; turn += 1) {
       cluster.run(1000);
-      for (const { id, disk } of cluster.replicas) if (disk.life > 1) this.#join(id);
+      for (const { id, disk } of cluster.replicas) if (disk.generation > 1) this.#join(id);
     }
     const leader = this.leader();
     if (leader === null) throw new Error('no leader after healing');
@@ -121,7 +121,8 @@ class Churn {
 
   #change(target: FakeReplica): void {
     const { core } = target;
-    // Whoever is not heard is missed after an election timeout; a change begun before may need it.
+    // A leader needs an election timeout to notice that a wiped member is gone. A change started sooner might
+    // depend on that member.
     if (core === null || this.cluster.now - this.#wipedAt < 2 * this.cluster.options.electionTimeoutMinMs)
       return;
     const id = this.#pick(IDS);
@@ -152,11 +153,11 @@ class Churn {
     this.cluster.crash(id);
   }
 
-  /** Never so many that no quorum could bring them back. */
+  /** Wipes a replica's disk, but only if a majority of intact voters remains to admit it again. */
   #wipe({ id, disk }: FakeReplica): void {
     const leader = this.leader();
     const configuration = leader?.core?.state.configurations.at(-1)?.configuration;
-    if (configuration === undefined || leader?.id === id || disk.life > 2) return;
+    if (configuration === undefined || leader?.id === id || disk.generation > 2) return;
     const settled = this.cluster.replicas.every(({ core }) => {
       const latest = core?.state.configurations.at(-1)?.configuration;
       return latest === undefined || latest.id === '0.0' || latest.id === configuration.id;
@@ -177,7 +178,7 @@ class Churn {
 
   #restart({ id, core, disk }: FakeReplica): void {
     if (core === null) this.cluster.start(id);
-    else if (disk.life > 1) this.#join(id);
+    else if (disk.generation > 1) this.#join(id);
   }
 
   #join(id: string): void {
@@ -202,7 +203,10 @@ class Churn {
 
   #member(id: string) {
     const { disk } = this.cluster.replica(id);
-    return { ...memberOf(id), incarnation: `${id}-incarnation${disk.life === 1 ? '' : `-${disk.life}`}` };
+    return {
+      ...memberOf(id),
+      incarnation: `${id}-incarnation${disk.generation === 1 ? '' : `-${disk.generation}`}`,
+    };
   }
 
   #withMessage(act: (envelope: Envelope) => unknown): void {
@@ -220,11 +224,14 @@ class Churn {
 
   #pick<Item>(items: readonly Item[]): Item {
     const item = items[this.#random.integer(0, items.length)];
-    if (item === undefined) throw new Error('nothing to pick from');
+    if (item === undefined) throw new Error('cannot pick from an empty list');
     return item;
   }
 
-  /** Election Safety, Leader Completeness, one committed log, and no retired pair in any configuration. */
+  /**
+   * Checks Election Safety and Leader Completeness, that all replicas commit the same log, and that no
+   * configuration lists a retired incarnation.
+   */
   #check({ id, core }: FakeReplica): void {
     if (core === null) return;
     const { role, hardState, log, settledIndex, configurations } = core.state;
@@ -235,17 +242,17 @@ class Churn {
       for (const { index, term } of this.committed) {
         if (index < log.floorIndex) continue;
         if (termAt(log, index) !== term)
-          throw new Error(`leader ${id} of ${hardState.term} misses ${index}/${term}`);
+          throw new Error(`leader ${id} of term ${hardState.term} lacks committed entry ${index}/${term}`);
       }
     }
     for (let index = Math.max(1, log.floorIndex); index <= settledIndex; index += 1) {
       const term = termAt(log, index);
       const known = this.committed[index - 1];
       if (known !== undefined && known.term !== term)
-        throw new Error(`${id} took ${index}/${term} for committed`);
+        throw new Error(`${id} committed ${index}/${term}, but another entry is committed at that index`);
       if (known !== undefined) continue;
       if (index !== this.committed.length + 1)
-        throw new Error(`a snapshot of ${id} holds what nobody committed`);
+        throw new Error(`a snapshot of ${id} covers entries that were never committed`);
       this.committed.push({ kind: 'noop', index, term: term ?? -1 });
       const configuration = configurations.find(
         (one) => one.configuration.id === `${index}.${term}`,
@@ -260,7 +267,7 @@ class Churn {
       configuration.retired.some(({ incarnation }) => incarnation === one.incarnation),
     );
     if (back !== undefined && !configuration.outgoing.includes(back)) {
-      throw new Error(`${back.id} is retired and listed in ${configuration.id}`);
+      throw new Error(`${back.id} is both retired and a member in configuration ${configuration.id}`);
     }
   }
 }
@@ -269,11 +276,11 @@ function termOf({ core }: FakeReplica): Term {
   return core?.state.hardState.term ?? -1;
 }
 
-describe('a cluster whose membership changes by chance', () => {
+describe('a cluster with random membership changes', () => {
   test.each([
-    { name: 'members come and go', wipes: false, runs: 60 },
-    { name: 'and disks are emptied', wipes: true, runs: 60 },
-  ])('keeps every promise of Raft and comes to rest: $name', ({ wipes, runs }) => {
+    { name: 'without disk wipes', wipes: false, runs: 60 },
+    { name: 'with disk wipes', wipes: true, runs: 60 },
+  ])("keeps Raft's safety properties and converges $name", ({ wipes, runs }) => {
     const seen = { completed: 0, joint: 0, refused: new Set<string>(), retired: 0 };
     fc.assert(
       fc.property(fc.nat(), (seed) => {
@@ -282,13 +289,16 @@ describe('a cluster whose membership changes by chance', () => {
         churn.heal();
         const leader = churn.leader();
         const configuration = leader?.core?.state.configurations.at(-1)?.configuration;
-        if (configuration === undefined || leader === null) throw new Error('no configuration');
+        if (configuration === undefined || leader === null)
+          throw new Error('the cluster has no leader or no configuration');
         expect(isJoint(configuration)).toBe(false);
         expect(isVoter(configuration, leader.core?.state.self ?? memberOf('?'))).toBe(true);
         for (const { id, incarnation } of configuration.voters) {
           const { core, applied } = churn.cluster.replica(id);
           if (core?.state.self.incarnation !== incarnation) continue;
-          expect(applied.length, `${id} of ${configuration.id}`).toBe(leader.applied.length);
+          expect(applied.length, `entries applied by ${id} in configuration ${configuration.id}`).toBe(
+            leader.applied.length,
+          );
         }
         seen.completed += churn.cluster.replicas.flatMap(({ events }) =>
           events.filter((event) => event.kind === 'membership-ended' && event.outcome === 'completed'),

@@ -4,10 +4,12 @@ import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 
-/** A log as the paper has it: an array, and before it whatever a snapshot stands for. Never changed in place. */
+/**
+ * An immutable log as the Raft paper describes it: an array of entries after a prefix that a snapshot covers.
+ */
 export interface AbstractLog {
   readonly floor: LogFloor;
-  /** Those after the floor. */
+  /** The entries after the floor (compaction point). */
   readonly entries: readonly Entry[];
 }
 
@@ -19,7 +21,7 @@ export function entryAt({ floor, entries }: AbstractLog, index: Index): Entry | 
   return entries[index - floor.index - 1];
 }
 
-/** Undefined below the floor and beyond the end. */
+/** Returns the term at `index`, or undefined if the index is compacted or beyond the end of the log. */
 export function termAt(log: AbstractLog, index: Index): Term | undefined {
   return index === log.floor.index ? log.floor.term : entryAt(log, index)?.term;
 }
@@ -33,21 +35,23 @@ export interface ConfigurationAt {
   readonly configuration: Configuration;
 }
 
-/** The floor's first; never empty. */
+/**
+ * Returns the log's configurations in order, starting with the one at the floor. The result is never empty.
+ */
 export function configurationsOf({ floor, entries }: AbstractLog): ConfigurationAt[] {
   const first = { index: floor.index, configuration: floor.configuration ?? emptyConfiguration };
   const later = entries.filter((entry) => entry.kind === 'configuration');
   return [first, ...later.map(({ index, configuration }) => ({ index, configuration }))];
 }
 
-/** The one that counts (dissertation 4.1), and the one before it. */
+/** Returns the latest configuration, which is the one in effect (dissertation 4.1), and the one before it. */
 export function latestConfigurations(log: AbstractLog): {
   readonly latest: ConfigurationAt;
   readonly before: ConfigurationAt | null;
 } {
   const all = configurationsOf(log);
   const latest = all[all.length - 1];
-  if (latest === undefined) throw new Error('a log without any configuration');
+  if (latest === undefined) throw new Error('the log has no configuration');
   return { latest, before: all[all.length - 2] ?? null };
 }
 
@@ -57,8 +61,8 @@ export function configurationAt(log: AbstractLog, index: Index): Configuration {
 }
 
 /**
- * Figure 2, receiver of AppendEntries, steps 3 and 4. Whatever the floor stands for is committed, so the leader's
- * log holds the same.
+ * Appends entries as in steps 3 and 4 of the AppendEntries receiver (paper, figure 2). Entries up to the
+ * floor are skipped: they are committed, so they match the leader's log.
  */
 export function withAppended(log: AbstractLog, entries: readonly Entry[]): AbstractLog {
   const result = [...log.entries];
@@ -70,7 +74,10 @@ export function withAppended(log: AbstractLog, entries: readonly Entry[]): Abstr
   return { floor: log.floor, entries: result };
 }
 
-/** Step 2: whether the log holds the entry before those of the message. */
+/**
+ * Returns whether the log contains the entry at `index` with `term` (step 2 of the AppendEntries receiver in
+ * figure 2). A compacted entry always matches.
+ */
 export function holds(log: AbstractLog, index: Index, term: Term): boolean {
   return index < log.floor.index || termAt(log, index) === term;
 }
@@ -84,7 +91,7 @@ export function replacedBy({ index, term, configuration }: SnapshotMeta): Abstra
   return { floor: { index, term, configuration }, entries: [] };
 }
 
-/** How far `log` would be found again if only `stable` were left. */
+/** Returns the highest index of `log` that would survive a crash, given that only `stable` is on disk. */
 export function stablePrefix(log: AbstractLog, stable: AbstractLog): Index {
   if (lastIndex(log) <= stable.floor.index) return lastIndex(log);
   let index = stable.floor.index > log.floor.index ? stable.floor.index : log.floor.index;
@@ -93,7 +100,7 @@ export function stablePrefix(log: AbstractLog, stable: AbstractLog): Index {
   return index;
 }
 
-/** Paper 5.4.1. */
+/** Returns whether a log that ends at `index` and `term` is at least as up to date as `log` (paper 5.4.1). */
 export function isUpToDate(log: AbstractLog, index: Index, term: Term): boolean {
   return term > lastTerm(log) || (term === lastTerm(log) && index >= lastIndex(log));
 }

@@ -1,6 +1,6 @@
 import type { RaftOptions } from '../../../src/raft/options.ts';
 
-/** Weights of what happens next. */
+/** The relative probability of each action in a random run. */
 export interface Weights {
   readonly deliver: number;
   readonly drop: number;
@@ -14,33 +14,33 @@ export interface Weights {
   readonly restart: number;
   readonly failWrite: number;
   readonly jump: number;
-  readonly cut: number;
+  readonly partition: number;
   readonly compact: number;
   readonly restore: number;
   readonly read: number;
   readonly transfer: number;
   readonly stall: number;
   readonly pause: number;
-  /** Its clock runs faster or slower from now on, within what `clockDriftMaxRatio` allows. */
+  /** Changes the rate of a replica's clock, within the limit set by `clockDriftMaxRatio`. */
   readonly drift: number;
-  /** Its clock steps by so much that it is noticed. */
+  /** Steps a replica's clock far enough for the core to detect the jump. */
   readonly step: number;
-  /** The leader is cut off just when it is least welcome. */
+  /** Partitions the leader away, usually right after a transfer, restart, clock step or pause. */
   readonly ambush: number;
-  /** A disk loses entries while its replica is down. */
+  /** Crashes a replica and removes entries from its disk. */
   readonly damage: number;
-  /** Peers are asked for what one lost. */
+  /** Asks a peer for the entries that a damaged replica lost. */
   readonly repair: number;
-  /** A disk is nearly full from now on, or has space again. */
+  /** Toggles a replica's disk between nearly full and having space. */
   readonly fill: number;
 }
 
 export interface Profile {
   readonly weights: Weights;
   readonly options: Partial<RaftOptions>;
-  /** At most this much time passes at once; milliseconds. */
+  /** The most time that passes in one tick, in milliseconds. */
   readonly tickMs: number;
-  /** More than a minority of the disks may lack something at a time. */
+  /** Allows more than a minority of the disks to be damaged at the same time. */
   readonly damagesAll?: boolean;
 }
 
@@ -57,7 +57,7 @@ const rough: Weights = {
   restart: 10,
   failWrite: 2,
   jump: 1,
-  cut: 3,
+  partition: 3,
   compact: 8,
   restore: 60,
   read: 60,
@@ -72,22 +72,33 @@ const rough: Weights = {
   fill: 0,
 };
 
-const damaging = { ...rough, crash: 6, restart: 40, damage: 6, repair: 80, cut: 8, propose: 140 };
+const damaging = { ...rough, crash: 6, restart: 40, damage: 6, repair: 80, partition: 8, propose: 140 };
 
 export const profiles = {
   calm: {
-    weights: { ...rough, drop: 10, duplicate: 10, crash: 0, failWrite: 0, jump: 0, cut: 0, propose: 200 },
+    weights: {
+      ...rough,
+      drop: 10,
+      duplicate: 10,
+      crash: 0,
+      failWrite: 0,
+      jump: 0,
+      partition: 0,
+      propose: 200,
+    },
     options: {},
     tickMs: 40,
   },
   rough: { weights: rough, options: {}, tickMs: 40 },
-  /** Little holds back elections: many leaders, and logs that conflict. */
+  /** Disables pre-vote and CheckQuorum, which produces many leaders and conflicting logs. */
   turbulent: {
-    weights: { ...rough, duplicate: 150, crash: 5, restart: 20, cut: 12 },
+    weights: { ...rough, duplicate: 150, crash: 5, restart: 20, partition: 12 },
     options: { preVote: false, checkQuorum: false, clockGapMs: 100_000 },
     tickMs: 60,
   },
-  /** Clocks that keep to the declared bound, processes that stand still, and leaders that come and go. */
+  /**
+   * Exercises leases with clock drift within the declared bound, process pauses and frequent leader changes.
+   */
   leases: {
     weights: {
       ...rough,
@@ -105,25 +116,25 @@ export const profiles = {
       jump: 0,
       crash: 4,
       restart: 25,
-      cut: 4,
+      partition: 4,
       failWrite: 1,
       compact: 2,
     },
     options: { clockDriftMaxRatio: 0.4 },
     tickMs: 40,
   },
-  /** Disks that lose what was acknowledged, on a minority at a time. */
+  /** Disks lose acknowledged entries, on a minority of the replicas at a time. */
   damaged: {
     weights: damaging,
     options: { clockGapMs: 100_000 },
     tickMs: 40,
   },
-  /** The same, and disks that are nearly full, any number of them at a time. */
+  /** Like `damaged`, and in addition any number of disks can be nearly full. */
   crowded: {
     weights: { ...damaging, fill: 12, transfer: 8 },
     options: { clockGapMs: 100_000 },
     tickMs: 40,
   },
-  /** As `damaged`, on as many at a time as chance will have. */
+  /** Like `damaged`, but any number of disks can be damaged at the same time. */
   ruined: { weights: damaging, options: { clockGapMs: 100_000 }, tickMs: 40, damagesAll: true },
 } satisfies Record<string, Profile>;

@@ -8,15 +8,21 @@ import type { Profile, Weights } from './chaos-profiles.ts';
 import { ReadOracle } from './read-oracle.ts';
 import { SafetyOracle } from './safety-oracle.ts';
 
-/** Drives one cluster by chance alone; what it says and does is compared with what Raft promises. */
+/**
+ * Drives one cluster with random actions and faults, and checks every step and message against Raft's
+ * guarantees.
+ */
 export class Chaos {
   readonly cluster: Cluster;
   readonly oracle: SafetyOracle;
   readonly reads: ReadOracle;
   readonly #cutOff = new Set<string>();
-  /** When each that is stopped was, by its own clock and by the cluster's. */
+  /**
+   * The time at which each replica was last paused, by its local clock (`reads`) and by the cluster's
+   * (`now`).
+   */
   readonly #stopped = new Map<string, { readonly reads: number; readonly now: number }>();
-  /** Those whose disk does nothing until they are told that it answers, or another process has the disk. */
+  /** The cores whose disks complete no writes, until the stall ends or the replica restarts. */
   readonly #hanging = new WeakSet<Raft>();
   readonly #random;
   readonly #profile: Profile;
@@ -27,7 +33,7 @@ export class Chaos {
     const ids = Array.from({ length: replicas }, (_, position) => `n${position + 1}`);
     this.cluster = new Cluster(ids, {
       seed,
-      // Small bounds, so that windows fill, caches evict and loads happen all the time.
+      // The limits are small, so that windows fill, caches evict and loads from disk happen constantly.
       options: {
         clockGapMs: 250,
         messageBytesMax: 80,
@@ -40,7 +46,7 @@ export class Chaos {
         applyBytesMax: 60,
         snapshotChunkBytes: 4000,
         snapshotChunksInflightMax: 3,
-        // Now this, now that: none, a few and all.
+        // The seed decides whether a snapshot transfer pins all, a few or no entries.
         snapshotPinnedEntriesMax: seed % 3 === 0 ? 1000 : seed % 3,
         snapshotBytesPerSecondMax: seed % 2 === 0 ? 0 : 200_000,
         ...profile.options,
@@ -62,7 +68,7 @@ export class Chaos {
   step(): void {
     const kind = this.#choose();
     const target = this.#pick(this.cluster.replicas);
-    // What is stopped does nothing by itself.
+    // A paused replica can only be resumed or crashed.
     if (!this.cluster.paused.has(target.id) || kind === 'pause' || kind === 'crash')
       this.#actions[kind](target);
   }
@@ -106,7 +112,7 @@ export class Chaos {
     },
     crash: (target) => {
       const { id, disk, core, applied } = target;
-      // What was being written may have reached the disk, or a part of it, without being reported.
+      // Some of the pending writes may have reached the disk without being reported to the core.
       let reached = this.#random.integer(0, disk.pending.length + 1);
       for (; reached > 0; reached -= 1) writeOldest(disk);
       if (this.#random.integer(0, 2) === 0) writeChunk(disk);
@@ -130,7 +136,7 @@ export class Chaos {
     },
     restart: ({ id, core }) => {
       if (core !== null) return;
-      // The clock of another process begins somewhere else; not before the epoch of any.
+      // The monotonic clock of a new process has a different origin.
       this.cluster.setClock(id, { byMs: this.#random.integer(-1000, 200) });
       this.cluster.start(id);
     },
@@ -141,7 +147,7 @@ export class Chaos {
       this.cluster.start(target.id, true);
     },
     jump: (target) => {
-      // Its clock alone steps back, or stood still for a while.
+      // For one tick, only this replica's clock jumps backwards or forwards.
       target.core?.tick(this.cluster.timeOf(target) + this.#random.integer(-800, 800));
       this.cluster.drain(target);
     },
@@ -162,7 +168,7 @@ export class Chaos {
       const { stall } = core.state;
       const hangs = this.#hanging.has(core);
       if (hangs && !stall.storageStalled) {
-        // It has hung for a while, and is noticed now.
+        // The disk has been hanging for a while. Report the stall to the core now.
         this.cluster.stall(id, 'storage');
       } else if (hangs || stall.stateMachineStalled) {
         this.#hanging.delete(core);
@@ -181,7 +187,7 @@ export class Chaos {
     step: (target) => {
       const { id, core } = target;
       if (core === null) return;
-      // Up to now it was right.
+      // Tick once before the step, while the clock is still correct.
       core.tick(this.cluster.timeOf(target));
       this.cluster.drain(target);
       const ahead = (core.deadline ?? 0) - this.cluster.timeOf(target) + this.cluster.options.clockGapMs;
@@ -236,12 +242,12 @@ export class Chaos {
     },
     fill: ({ id, core }) => {
       if (core === null) return;
-      // Enough for a few entries, or for none.
+      // Leave space for a few entries, or for none.
       const spareBytes = this.#random.integer(0, 3) === 0 ? 0 : this.#random.integer(20, 400);
       this.cluster.diskSpace(id, core.state.stall.diskNearlyFull ? null : spareBytes);
     },
-    cut: ({ id }) => {
-      // Now on the one side, now on the other; now and then nobody is cut off.
+    partition: ({ id }) => {
+      // Move this replica to the other side of the partition, or sometimes heal the partition.
       if (this.#cutOff.has(id) || this.#random.integer(0, 3) === 0) this.#cutOff.clear();
       else this.#cutOff.add(id);
     },
@@ -254,8 +260,8 @@ export class Chaos {
   }
 
   /**
-   * Its clock went on, or back to before it was stopped, or stood still, as that of a machine that slept; and it is
-   * asked to read before it hears anything.
+   * Resumes a paused replica. Its clock either kept running, stepped back to before the pause, or stopped as
+   * on a suspended machine. Reads are requested before the replica receives any message.
    */
   #wake(id: string): void {
     const target = this.cluster.replica(id);
@@ -275,7 +281,10 @@ export class Chaos {
     for (const lease of [true, false]) this.reads.ask(id, { lease });
   }
 
-  /** Of two of the rates, the one is at least six tenths of the other. */
+  /**
+   * Returns a random clock rate. Any rate is at least 0.6 times any other, which is within the declared
+   * drift.
+   */
   #rate(): number {
     return this.#random.integer(750, 1251) / 1000;
   }
@@ -284,7 +293,7 @@ export class Chaos {
     this.cluster.network.splice(this.cluster.network.indexOf(envelope), 1);
   }
 
-  /** Everything heals: everyone runs, nothing is lost, and time goes on. */
+  /** Ends all faults, restarts crashed replicas, and runs the cluster until it commits a new entry. */
   heal(): void {
     const { cluster } = this;
     for (const id of [...cluster.paused.keys()]) cluster.resume(id);
@@ -298,7 +307,7 @@ export class Chaos {
       cluster.answer(target.id, 'state-machine');
       cluster.diskSpace(target.id, null);
     }
-    // Clocks that went ahead or back in the chaos come together in the time that follows.
+    // Give the replicas time to recover from the clock jumps and to repair their logs.
     for (let round = 0; round < 8; round += 1) {
       for (const { id } of cluster.replicas) this.#repairFromAnyone(id);
       cluster.run(1000);
@@ -327,7 +336,7 @@ export class Chaos {
     return 'deliver';
   }
 
-  /** Old messages go first more often than not, but any may. */
+  /** Calls `act` with a random in-flight message, usually one of the three oldest. */
   #withMessage(act: (envelope: Envelope) => unknown): void {
     const { network } = this.cluster;
     if (network.length === 0) return;
@@ -340,7 +349,7 @@ export class Chaos {
 
   #pick<Item>(items: readonly Item[]): Item {
     const item = items[this.#random.integer(0, items.length)];
-    if (item === undefined) throw new Error('nothing to pick from');
+    if (item === undefined) throw new Error('cannot pick from an empty list');
     return item;
   }
 }

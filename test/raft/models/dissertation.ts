@@ -26,24 +26,32 @@ import { checkSent } from './sending-rules.ts';
 import { enterTerm, type Observed, questionKey, type Server, type Step, snapshotKey } from './server.ts';
 
 /**
- * Figure 2 of the paper with chapters 4 (membership), 5 (snapshots) and 9.6 (pre-votes) of the dissertation,
- * as a machine that says yes or no. It does nothing by itself: it is shown what a core did in one step, explains
- * every change by a rule that allows it, takes the step itself, and names the rule that allows it not.
+ * A reference model of Raft: figure 2 of the paper, plus chapters 4 (membership) and 5 (snapshots) and
+ * section 9.6 (pre-vote) of the dissertation. The model takes no actions of its own. It is given what a core
+ * did in one step, checks that a rule allows each change, and updates its own state to match. If a change is
+ * not allowed, it throws an error that names the broken rule.
  *
- * It knows nothing of timers, of flow control or of when to do anything: only of what may be done.
+ * The model checks only what a server may do. It knows nothing about timers, flow control or when to act.
  */
 export class Dissertation {
   readonly preVote: boolean;
-  /** Of all servers, for ever: a promise binds a pair whether it remembers it or not. */
+  /**
+   * The vote hold-off of each member identity: which leader it supports, and until when. Entries are never
+   * removed, because a hold-off still applies after the server restarts.
+   */
   readonly promises = new Map<string, { readonly to: string; readonly until: number }>();
-  /** What any server took, by `snapshotKey`. */
+  /** Every snapshot that any server has taken, by `snapshotKey`. */
   readonly #taken = new Map<string, SnapshotMeta>();
 
   constructor(options: { readonly preVote: boolean }) {
     this.preVote = options.preVote;
   }
 
-  /** @throws Divergence */
+  /**
+   * Checks one step of a core and applies it to `server`.
+   *
+   * @throws Divergence if the step breaks a rule.
+   */
   step(server: Server, step: Step): void {
     const { observed } = step;
     const ledBefore = server.role === 'leader';
@@ -56,18 +64,25 @@ export class Dissertation {
     this.#changeRole(server, observed);
     const expected = this.#changeLog(server, step);
     if (observed.applyingIndex > server.commitIndex) {
-      diverge('apply', server, `applies up to ${observed.applyingIndex}, committed is ${server.commitIndex}`);
+      diverge(
+        'apply',
+        server,
+        `applies entries up to ${observed.applyingIndex}, but its commit index is ${server.commitIndex}`,
+      );
     }
     if (server.role === 'leader' && observed.role !== 'leader') server.termStart = null;
     server.role = observed.role;
-    if (mustLeave(server)) diverge('leave', server, 'still leads');
+    if (mustLeave(server)) diverge('leave', server, 'is still the leader');
     const wasLeader = ledBefore || server.role === 'leader';
     for (const envelope of observed.sent) {
       checkSent(this, server, { envelope, step, wasLeader, log: expected });
     }
   }
 
-  /** 5.1 of the dissertation: what is taken here is judged here; what a leader sent was judged where it was taken. */
+  /**
+   * Records newly stored snapshots, and checks those that this server took itself (dissertation 5.1). A
+   * snapshot received from a leader was already checked on the server that took it.
+   */
   #storeSnapshots(server: Server, { stored }: Step): void {
     for (const meta of stored) {
       const key = snapshotKey(meta);
@@ -75,7 +90,7 @@ export class Dissertation {
         const { index, term, configuration } = meta;
         const inForce = index <= server.log.floor.index ? null : configurationAt(server.log, index);
         if (index > server.commitIndex || termAt(server.log, index) !== term) {
-          diverge('snapshot', server, `took a snapshot of ${index}/${term}, which is not committed here`);
+          diverge('snapshot', server, `took a snapshot of ${index}/${term}, which it has not committed`);
         }
         if (inForce !== null && inForce.id !== configuration.id) {
           diverge('snapshot', server, `took a snapshot of ${index} with configuration ${configuration.id}`);
@@ -104,8 +119,8 @@ export class Dissertation {
     }
     if (observed.votedFor !== server.pair) diverge('currentTerm', server, moved);
     if (currentTerm !== server.currentTerm + 1) diverge('campaign', server, moved);
-    if (server.role === 'leader') diverge('campaign', server, 'campaigns while it leads');
-    if (!mayCampaign(server)) diverge('campaign', server, 'campaigns and is no voter');
+    if (server.role === 'leader') diverge('campaign', server, 'campaigns while it is the leader');
+    if (!mayCampaign(server)) diverge('campaign', server, 'campaigns but is not a voter');
     if (this.preVote) this.#checkPreVotes(server, heard);
     this.#keepPromise(server, server.pair, now);
     enterTerm(server, currentTerm, server.pair);
@@ -119,7 +134,7 @@ export class Dissertation {
     if (said?.kind === 'PreVoteResponse' && said.granted && said.term === server.currentTerm + 1)
       granted.add(pair(heard?.from ?? missing()));
     if (!decides(granted, configuration))
-      diverge('preVote', server, `campaigns after pre-votes of ${list(granted)}`);
+      diverge('preVote', server, `campaigns with pre-votes only from ${list(granted)}`);
   }
 
   #changeVote(server: Server, { heard, now, observed }: Step): void {
@@ -131,7 +146,7 @@ export class Dissertation {
     if (heard === null || asked?.kind !== 'RequestVote' || pair(heard.from) !== votedFor)
       diverge('oneVote', server, moved);
     else if (asked.term !== server.currentTerm)
-      diverge('oneVote', server, `${moved}, asked in ${asked.term}`);
+      diverge('oneVote', server, `${moved}, for a request in term ${asked.term}`);
     else if (!isUpToDate(server.log, asked.lastLogIndex, asked.lastLogTerm)) {
       diverge('upToDate', server, `voted for a log that ends at ${asked.lastLogIndex}/${asked.lastLogTerm}`);
     }
@@ -143,12 +158,12 @@ export class Dissertation {
   #keepPromise(server: Server, candidate: string, now: number): void {
     const promise = this.promises.get(server.pair);
     if (promise === undefined || now >= promise.until || promise.to === candidate) return;
-    // That leader stepped down when it committed this.
+    // The hold-off no longer applies: that leader stepped down when it committed its own removal.
     if (isOutBy(server, promise.to)) return;
     diverge(
       'promise',
       server,
-      `follows ${candidate} at ${now}, and promised ${promise.to} until ${promise.until}`,
+      `supports ${candidate} at ${now}, but its vote hold-off for ${promise.to} lasts until ${promise.until}`,
     );
   }
 
@@ -156,11 +171,15 @@ export class Dissertation {
     if (observed.role === server.role) return;
     switch (observed.role) {
       case 'candidate':
-        diverge('campaign', server, `is candidate in term ${server.currentTerm} without a campaign`);
+        diverge(
+          'campaign',
+          server,
+          `became a candidate in term ${server.currentTerm} without starting a campaign`,
+        );
         break;
       case 'pre-candidate':
         if (server.role === 'leader' || !mayCampaign(server))
-          diverge('campaign', server, 'asks for pre-votes');
+          diverge('campaign', server, 'requests pre-votes');
         server.role = 'pre-candidate';
         server.preVotes.clear();
         break;
@@ -168,12 +187,16 @@ export class Dissertation {
         win(server);
         break;
       case 'follower':
-        // Anybody may give up at any time. A leader does so after what it did as leader: see `step`.
+        // Any server may become a follower at any time. For a leader, `step` changes the role later, after
+        // checking what the server still did as leader.
         if (server.role !== 'leader') server.role = 'follower';
     }
   }
 
-  /** @returns the log that messages of this step were made of. */
+  /**
+   * Checks and applies the step's changes to the log. Returns the log from which the step's messages were
+   * built.
+   */
   #changeLog(server: Server, step: Step): AbstractLog {
     const { heard, observed } = step;
     const message = heard?.message;
@@ -197,7 +220,7 @@ export class Dissertation {
 
   #withFloor(server: Server, log: AbstractLog, { log: { floor } }: Observed): AbstractLog {
     if (floor.index === log.floor.index && floor.term === log.floor.term) return log;
-    const what = `begins its log after ${floor.index}/${floor.term}`;
+    const what = `moved its floor to ${floor.index}/${floor.term}`;
     if (floor.index <= log.floor.index) diverge('compact', server, what);
     const held = [...server.snapshots].map((key) => this.#taken.get(key) ?? missing());
     if (!held.some((meta) => meta.index >= floor.index))
@@ -216,26 +239,38 @@ export class Dissertation {
   }
 }
 
-/** 3.10: nobody is asked first, and what was promised to the leader that asks is no obstacle. */
+/**
+ * Checks a campaign started by TimeoutNow (dissertation 3.10). It needs no pre-votes and ignores the vote
+ * hold-off for the leader that requested it.
+ */
 function campaignByTransfer(server: Server, term: Term, { votedFor }: Observed): void {
-  const what = `campaigns in term ${term + 1} by transfer`;
+  const what = `campaigns in term ${term + 1} after a TimeoutNow`;
   if (term === server.currentTerm && server.role === 'leader')
-    diverge('campaign', server, `${what} and leads`);
-  if (votedFor !== server.pair) diverge('campaign', server, `${what} and voted for ${votedFor}`);
-  if (!mayCampaign(server)) diverge('campaign', server, `${what} and is no voter`);
+    diverge('campaign', server, `${what}, but is the leader`);
+  if (votedFor !== server.pair) diverge('campaign', server, `${what}, but voted for ${votedFor}`);
+  if (!mayCampaign(server)) diverge('campaign', server, `${what}, but is not a voter`);
   enterTerm(server, term + 1, server.pair);
   server.role = 'candidate';
   server.byTransfer = true;
 }
 
-/** A vote asked of, or entries sent to, an incarnation that is gone. */
+/**
+ * Checks that a message addressed to another incarnation or cluster left the term, vote and log unchanged.
+ */
 function checkUntouched(server: Server, { currentTerm, votedFor, log }: Observed): void {
   const untouched = currentTerm === server.currentTerm && votedFor === server.votedFor;
   if (untouched && lastIndex(log) === lastIndex(server.log)) return;
-  diverge('identity', server, `acts upon a message for another, in term ${currentTerm}`);
+  diverge(
+    'identity',
+    server,
+    `acted on a message addressed to another incarnation or cluster, in term ${currentTerm}`,
+  );
 }
 
-/** What a message teaches, once its term is the current one. */
+/**
+ * Records what the server learns from a message. Except for pre-votes, only messages of the current term
+ * count.
+ */
 function hear(server: Server, heard: Envelope | null): void {
   if (heard === null) return;
   const from = pair(heard.from);
@@ -268,7 +303,7 @@ function hear(server: Server, heard: Envelope | null): void {
     }
     case 'InstallSnapshot':
       server.leader = from;
-      // Everything up to there is committed, so it is in both logs (paper 5.4.3).
+      // The entries up to the snapshot index are committed, so both logs contain them (paper 5.4.3).
       if (message.snapshot.index <= server.commitIndex && message.snapshot.index > server.verifiedIndex)
         server.verifiedIndex = message.snapshot.index;
       break;
@@ -282,27 +317,31 @@ function noteMatch(server: Server, from: string, matchIndex: Index): void {
   if (matchIndex > known) server.matchIndex.set(from, matchIndex);
 }
 
-/** 5.2 and 4.3: votes of a majority of each set of voters; the own one counts once it is durable. */
+/**
+ * Checks an election win: it needs the votes of a majority of each voter set (paper 5.2, dissertation 4.3).
+ * The candidate's vote for itself counts only once it is durable.
+ */
 function win(server: Server): void {
-  if (server.role !== 'candidate') diverge('win', server, `leads and was ${server.role}`);
+  if (server.role !== 'candidate')
+    diverge('win', server, `became leader directly from the role ${server.role}`);
   const { configuration } = latestConfigurations(server.log).latest;
   const { stable } = server;
   const voted = stable.currentTerm === server.currentTerm && stable.votedFor === server.pair;
   const votes = new Set(server.votes);
   if (voted) votes.add(server.pair);
   if (!decides(votes, configuration)) {
-    diverge('win', server, `leads term ${server.currentTerm} by the votes of ${list(votes)}`);
+    diverge('win', server, `became leader of term ${server.currentTerm} with votes only from ${list(votes)}`);
   }
   server.role = 'leader';
   server.termStart = lastIndex(server.log) + 1;
 }
 
-/** Pre-votes are about a term that nobody is in yet. */
+/** Returns false for pre-vote requests and grants, whose term is one that no server has entered yet. */
 function tellsTerm(message: Envelope['message']): boolean {
   if (message.kind === 'RequestPreVote') return false;
   return message.kind !== 'PreVoteResponse' || !message.granted;
 }
 
 function missing(): never {
-  throw new Error('the model lost track of something');
+  throw new Error('internal error: the reference model lacks a value that it should have recorded');
 }

@@ -9,8 +9,8 @@ import { Lockstep } from './lockstep.ts';
 
 export interface Profile {
   readonly options: Partial<RaftOptions>;
-  readonly founders: readonly [from: number, to: number];
-  /** How often each thing happens. */
+  readonly initialVoters: readonly [from: number, to: number];
+  /** The relative probability of each action. */
   readonly weights: Weights;
 }
 
@@ -29,14 +29,14 @@ export interface Weights {
   readonly restart: number;
   readonly failWrite: number;
   readonly wipe: number;
-  readonly cut: number;
+  readonly partition: number;
   readonly read: number;
   readonly transfer: number;
 }
 
 const IDS = [...'abcdef'];
 
-/** A cluster in lockstep with the model, driven by chance through whatever a cluster goes through. */
+/** Drives a cluster with random actions and faults while the reference model checks every step. */
 export class LockstepChaos {
   readonly lockstep: Lockstep;
   readonly cluster: Cluster;
@@ -61,8 +61,8 @@ export class LockstepChaos {
     this.#profile = profile;
     this.cluster = new Cluster(IDS, {
       seed,
-      founders: IDS.slice(0, this.#random.integer(...profile.founders)),
-      // Small bounds, so that windows fill, caches evict, and chunks and loads are many.
+      initialVoters: IDS.slice(0, this.#random.integer(...profile.initialVoters)),
+      // The limits are small, so that windows fill, caches evict, and there are many chunks and loads.
       options: {
         messageBytesMax: 80,
         inflightMessagesMax: 3,
@@ -111,20 +111,21 @@ export class LockstepChaos {
     },
     compact: ({ id, core, applied, disk }) => {
       if (core === null || applied.length <= (latestSnapshot(disk)?.meta.index ?? 0)) return;
-      // What was applied before a reopening may be in this log no more, nor the configuration that was in force.
+      // After the storage is reopened, the log may lack entries that were already applied, and their
+      // configuration.
       if (applied.length > core.state.settledIndex) return;
       this.cluster.compact(id, applied.length, this.#random.integer(0, 4));
     },
     crash: ({ id, core, disk }) => {
       if (core === null) return;
-      // What was being written may have reached the disk, or a part of it, without being reported.
+      // Some of the pending writes may have reached the disk without being reported to the core.
       let reached = this.#random.integer(0, disk.pending.length + 1);
       for (; reached > 0; reached -= 1) writeOldest(disk);
       this.cluster.crash(id);
     },
     restart: ({ id, core, disk }) => {
       if (core === null) this.cluster.start(id);
-      else if (disk.life > 1) this.#join(id);
+      else if (disk.generation > 1) this.#join(id);
     },
     failWrite: (target) => {
       if (target.core === null || target.disk.pending.length === 0) return;
@@ -144,8 +145,8 @@ export class LockstepChaos {
       if (this.#random.integer(0, 5) === 0) this.cluster.stepDown(id);
       else if (this.cluster.transfer(id, this.#pick([null, ...IDS])).accepted) this.seen.transfers += 1;
     },
-    cut: ({ id }) => {
-      // Leaders more often than not, and long enough to be missed.
+    partition: ({ id }) => {
+      // Partition the leader away more often than other replicas, and long enough for an election to start.
       const [leader] = this.cluster.leaders;
       if (this.#random.integer(0, 3) === 0) this.#cutOff.clear();
       else this.#cutOff.add(this.#random.integer(0, 2) === 0 ? (leader?.id ?? id) : id);
@@ -163,7 +164,8 @@ export class LockstepChaos {
 
   #change(target: FakeReplica): void {
     const { core } = target;
-    // Whoever is not heard is missed after an election timeout; a change begun before may need it.
+    // A leader needs an election timeout to notice that a wiped member is gone. A change started sooner might
+    // depend on that member.
     const soon = this.cluster.now - this.#wipedAt < 2 * this.cluster.options.electionTimeoutMinMs;
     if (core === null || soon) return;
     const [one, other] = [this.#pick(IDS), this.#pick(IDS)];
@@ -180,13 +182,13 @@ export class LockstepChaos {
     this.cluster.drain(target);
   }
 
-  /** Never so many that no quorum could bring them back: what remembers has to be a majority of the voters. */
+  /** Wipes a replica's disk, but only if a majority of intact voters remains to admit it again. */
   #wipe({ id, disk }: FakeReplica): void {
     const [leader] = this.cluster.leaders.sort(
       (x, y) => (y.core?.state.hardState.term ?? 0) - (x.core?.state.hardState.term ?? 0),
     );
     const configuration = leader?.core?.state.configurations.at(-1)?.configuration;
-    if (configuration === undefined || disk.life > 2 || isJoint(configuration)) return;
+    if (configuration === undefined || disk.generation > 2 || isJoint(configuration)) return;
     const settled = this.cluster.replicas.every(({ core }) => {
       const latest = core?.state.configurations.at(-1)?.configuration;
       return latest === undefined || latest.id === '0.0' || latest.id === configuration.id;
@@ -225,7 +227,7 @@ export class LockstepChaos {
   }
 
   #member(id: string) {
-    const { incarnation } = replica(id, 1, this.cluster.replica(id).disk.life);
+    const { incarnation } = replica(id, 1, this.cluster.replica(id).disk.generation);
     return { ...memberOf(id), incarnation };
   }
 
@@ -255,7 +257,7 @@ export class LockstepChaos {
     return 'deliver';
   }
 
-  /** Old messages go first more often than not, but any may. */
+  /** Calls `act` with a random in-flight message, usually one of the three oldest. */
   #withMessage(act: (envelope: Envelope) => unknown): void {
     const { network } = this.cluster;
     if (network.length === 0) return;
@@ -271,7 +273,7 @@ export class LockstepChaos {
 
   #pick<Item>(items: readonly Item[]): Item {
     const item = items[this.#random.integer(0, items.length)];
-    if (item === undefined) throw new Error('nothing to pick from');
+    if (item === undefined) throw new Error('cannot pick from an empty list');
     return item;
   }
 }

@@ -17,15 +17,15 @@ import { newServer, type Observed, type Server, type Stable, snapshotKey } from 
 const TRACE_LENGTH = 40;
 
 /**
- * A cluster of real cores and the model beside it: after every step of a core the model is shown what it did,
- * and takes the step too. The cores' disks must not persist, and their state machines not apply, at once, or a
- * step would be many.
+ * Runs a cluster of real cores alongside the reference model. After every step of a core, the model checks
+ * that step and takes it too. Disks must not persist, and state machines must not apply, immediately, or
+ * several steps would appear as one.
  */
 export class Lockstep {
   readonly cluster: Cluster;
   readonly model: Dissertation;
   steps = 0;
-  /** Changes what the model sees, to prove that it looks. */
+  /** Alters what the model observes. Tests use this to prove that the model detects bugs. */
   tamper: (observed: Observed, target: FakeReplica) => Observed = (observed) => observed;
   readonly #cores = new Map<string, { readonly core: Raft; readonly server: Server }>();
   readonly #trace: string[] = [];
@@ -52,7 +52,7 @@ export class Lockstep {
     }
   }
 
-  /** Everything sent arrives, and everything written is durable and applied, until all is quiet. */
+  /** Delivers all messages and completes all writes, loads and applies, until no work is pending. */
   settle(passes: (envelope: Envelope) => boolean = () => true): void {
     const { cluster } = this;
     for (let turn = 0; turn < 1000; turn += 1) {
@@ -68,10 +68,10 @@ export class Lockstep {
       }
       if (quiet && cluster.network.length === 0) return;
     }
-    throw new Error('the cluster does not come to rest');
+    throw new Error('the cluster never becomes idle');
   }
 
-  /** One of everything that waits, but for writes. */
+  /** Completes one pending operation of each kind on the replica, except for log writes. */
   finish(target: FakeReplica): void {
     const { cluster } = this;
     cluster.finishApply(target);
@@ -82,14 +82,14 @@ export class Lockstep {
     cluster.drain(target);
   }
 
-  /** Lets the time of one replica pass until it leads. */
+  /** Ticks only the replica `id` until it becomes leader. */
   elect(id: string, passes: (envelope: Envelope) => boolean = () => true): void {
     for (let attempt = 0; attempt < 40; attempt += 1) {
       if (this.cluster.core(id).state.role === 'leader') return;
       this.cluster.fire(id);
       this.settle(passes);
     }
-    throw new Error(`${id} does not become leader`);
+    throw new Error(`${id} did not become leader`);
   }
 
   #compare(target: FakeReplica): void {
@@ -103,7 +103,7 @@ export class Lockstep {
     const sent = this.#sent;
     this.#sent = [];
     if (this.#heard !== null) this.#note(`${describeEnvelope(this.#heard)}`);
-    else this.#note(`${id} goes on`);
+    else this.#note(`${id} takes a step without a message`);
     for (const envelope of sent) this.#note(`    ${describeEnvelope(envelope)}`);
     const observed = this.tamper(observe(core, server, { stable, sent }), target);
     const stored = disk.snapshots.map(({ meta }) => meta).filter((meta) => isNew(server, meta));
@@ -115,14 +115,17 @@ export class Lockstep {
     }
   }
 
-  /** A new core is a server that knows what its disk knows, and what its running state machine applied. */
+  /**
+   * Returns the model's state for this core. For a restarted core, the state is rebuilt from the disk and
+   * from what the state machine has applied.
+   */
   #serverOf({ id, applied }: FakeReplica, core: Raft, stable: Stable): Server {
     const known = this.#cores.get(id);
     if (known?.core === core) return known.server;
     const { snapshots } = this.cluster.replica(id).disk;
     const covered = snapshots.at(-1)?.meta.index ?? 0;
     const server = newServer(id, pair(core.state.self), {
-      // The disk's array goes on changing.
+      // Copy the entries, because the disk keeps mutating its array.
       stable: { ...stable, log: { ...stable.log, entries: [...stable.log.entries] } },
       commitIndex: covered > applied.length ? covered : applied.length,
       snapshots: snapshots.map(({ meta }) => meta),
@@ -138,7 +141,10 @@ export class Lockstep {
   }
 }
 
-/** What a start from this disk would find: a snapshot that the log does not hold replaces the log. */
+/**
+ * Returns the state that a restart would recover from this disk. If the log does not contain the last entry
+ * of the latest snapshot, the snapshot replaces the log.
+ */
 function stableOf(disk: FakeDisk): Stable {
   const { floor, entries, hardState } = disk;
   const snapshot = latestSnapshot(disk)?.meta ?? null;
@@ -152,7 +158,10 @@ function stableOf(disk: FakeDisk): Stable {
   };
 }
 
-/** A message that was not meant for this server teaches it nothing; asking to join teaches nothing of Raft. */
+/**
+ * Returns whether the model should process the message: it is addressed to this incarnation and cluster, and
+ * is not a JoinRequest, which is not part of Raft.
+ */
 function isFor({ to, clusterId, message }: Envelope, core: Raft): boolean {
   const { self, clusterId: own } = core.state;
   return message.kind !== 'JoinRequest' && to.incarnation === self.incarnation && clusterId === own;
@@ -162,7 +171,10 @@ function isNew({ snapshots }: Server, meta: SnapshotMeta): boolean {
   return !snapshots.has(snapshotKey(meta));
 }
 
-/** Entries that left the cache are as they were: the terms, which stay in memory, are compared anyway. */
+/**
+ * Returns the core's state as the model sees it. Entries evicted from the core's cache are taken from the
+ * model or the disk. Their terms, which the core keeps in memory, are still compared.
+ */
 function observe(
   core: Raft,
   server: Server,
@@ -173,7 +185,7 @@ function observe(
   for (let index: Index = log.floorIndex + 1; index <= log.lastIndex; index += 1) {
     const term = coreTermAt(log, index) ?? -1;
     const modelled = entryAt(server.log, index);
-    // What is committed was compared when it came.
+    // Committed entries were already compared when they were appended.
     if (modelled?.term === term && index <= server.commitIndex) {
       entries.push(modelled);
       continue;

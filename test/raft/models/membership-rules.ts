@@ -7,11 +7,15 @@ import { pair } from './naive-quorum.ts';
 import { diverge, type Rule } from './rules.ts';
 import type { Server } from './server.ts';
 
-/** Chapter 4 of the dissertation: who may campaign, what a leader may append, and when it has to go. */
+/**
+ * The rules of chapter 4 of the dissertation: which servers may campaign, which configurations a leader may
+ * append, and when a leader must step down.
+ */
 
 /**
- * A voter of the latest configuration of its log; or of the one before, as long as it does not know the latest to
- * be committed: it may be the only one to hold it (4.2.2).
+ * Returns whether the server may campaign. It must be a voter in its latest configuration, or in the previous
+ * one while it does not know that the latest is committed, because it may be the only server that has that
+ * entry (dissertation 4.2.2).
  */
 export function mayCampaign({ log, pair: self, commitIndex }: Server): boolean {
   const { latest, before } = latestConfigurations(log);
@@ -19,18 +23,24 @@ export function mayCampaign({ log, pair: self, commitIndex }: Server): boolean {
   return before !== null && latest.index > commitIndex && votersOf(before.configuration).has(self);
 }
 
-/** 4.2.2: it managed a cluster that it is no part of until that was committed, and no longer. */
+/**
+ * Returns whether the server is a leader whose own removal is committed, and so must step down (dissertation
+ * 4.2.2).
+ */
 export function mustLeave(server: Server): boolean {
   return server.role === 'leader' && isOutBy(server, server.pair);
 }
 
-/** Whether the configuration in force on `server`, known to be committed, does not let `member` vote. */
+/**
+ * Returns whether the server's latest configuration is committed, is not joint, and excludes `member` from
+ * its voters.
+ */
 export function isOutBy({ log, commitIndex }: Server, member: string): boolean {
   const { index, configuration } = latestConfigurations(log).latest;
   return index <= commitIndex && configuration.outgoing.length === 0 && !votersOf(configuration).has(member);
 }
 
-/** What a leader appends as the next configuration after `log`, with what it knows committed. */
+/** Checks a configuration entry that a leader appends after `log`, given the leader's commit index. */
 export function checkConfiguration(
   server: Server,
   log: AbstractLog,
@@ -53,7 +63,10 @@ export function checkConfiguration(
   if (listed.some((member) => has(now.retired, member)) && !isBack(now, next)) refuse('retired');
 }
 
-/** 4.3: C_old -> C_old,new -> C_new or C_old; and whatever leaves the voters as they are. */
+/**
+ * Returns whether `next` may follow `current`: C_old -> C_old,new -> C_new or C_old (dissertation 4.3), or
+ * any change that keeps the same voters.
+ */
 function isStep(now: Configuration, next: Configuration): boolean {
   if (now.outgoing.length > 0) {
     return next.outgoing.length === 0 && (same(next.voters, now.voters) || same(next.voters, now.outgoing));
@@ -61,7 +74,10 @@ function isStep(now: Configuration, next: Configuration): boolean {
   return next.outgoing.length > 0 ? same(next.outgoing, now.voters) : same(next.voters, now.voters);
 }
 
-/** Back to the voters before, of its own uncommitted entry: no majority but theirs was ever asked. */
+/**
+ * Returns whether the leader is reverting its own uncommitted configuration to the previous voters. That is
+ * safe because every decision so far needed a majority of those voters.
+ */
 function givesUp({ currentTerm }: Server, now: Configuration, next: Configuration): boolean {
   const [, term] = now.id.split('.');
   return (

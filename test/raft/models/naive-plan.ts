@@ -3,9 +3,9 @@ import type { MembershipChange, MembershipRefusal } from '../../../src/raft/memb
 import { pair } from './naive-quorum.ts';
 
 /**
- * What a change of the membership comes to, worked out on sets: who is asked for as voter, as learner, as
- * retired, without an order and without a way of getting there. It names *every* reason there is to refuse; the
- * real one names the one it met first.
+ * The result of a membership change, computed naively as unordered sets of voters, learners and retired
+ * members. A refusal lists every reason that applies, whereas `planMembership` returns only the first one it
+ * finds.
  */
 export type NaivePlan =
   | { readonly refused: ReadonlySet<MembershipRefusal> }
@@ -74,7 +74,10 @@ export function naivePlan(configuration: Configuration, change: MembershipChange
   };
 }
 
-/** Nobody becomes a voter beside a voter of its name, and only a voter can be demoted. */
+/**
+ * Promotes or demotes the member `id`. A promotion does nothing if an incarnation of that id is already a
+ * voter, and only a voter can be demoted.
+ */
 function turn(after: Map<string, Listed>, id: string, role: Listed['role']): void {
   const namesakes = [...after].filter(([, { member }]) => member.id === id);
   const voter = namesakes.find(([, listed]) => listed.role === 'voter');
@@ -102,7 +105,7 @@ function refusals(configuration: Configuration, change: MembershipChange): Set<M
   for (const id of meant) if (!names.has(id)) found.add('unknown-member');
   for (const member of add) {
     if (names.has(member.id) && !pairs.has(pair(member))) found.add('already-member');
-    // Under the name of another incarnation that is listed too.
+    // Also refuse the member if another incarnation with the same id is listed.
     const namesakes = [...pairs].filter((key) => key.startsWith(`${member.id}/`));
     if (namesakes.some((key) => key !== pair(member))) found.add('already-member');
     if (isRetired(member)) found.add('retired');
@@ -130,7 +133,7 @@ function withRole(after: ReadonlyMap<string, Listed>, role: Listed['role']): Set
   return new Set([...after].filter(([, one]) => one.role === role).map(([key]) => key));
 }
 
-/** Who is what, where, with which words of the application; an empty one says as little as none. */
+/** Formats each member's role, address and metadata for comparison. Empty and absent metadata are equal. */
 function text(after: ReadonlyMap<string, Listed>): string {
   const lines = [...after].map(([key, { member, role }]) => {
     const { address, metadata = {} } = member;

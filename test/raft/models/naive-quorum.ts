@@ -2,16 +2,16 @@ import type { MemberId } from '../../../src/raft/identity.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 
 /**
- * The arithmetic of quorums once more, as slowly as the dissertation's sentences are read: sets of names,
- * every subset tried. It shares no line with src/raft/membership/quorum.ts, so both are wrong only where both were misread.
+ * A deliberately naive implementation of quorums that follows the dissertation literally and tries every
+ * subset. It shares no code with src/raft/membership/quorum.ts, so the two are unlikely to have the same bug.
  */
 
-/** A member as one word. */
+/** Returns a member's identity (id and incarnation) as one string. */
 export function pair({ id, incarnation }: MemberId): string {
   return `${id}/${incarnation}`;
 }
 
-/** More than half of a set (paper 5.2). Nothing is more than half of nobody. */
+/** Returns whether more than half of `of` agree (paper 5.2). An empty set has no majority. */
 export function isMajority(agreeing: ReadonlySet<string>, of: readonly MemberId[]): boolean {
   const everybody = new Set(of.map(pair));
   let count = 0;
@@ -19,24 +19,27 @@ export function isMajority(agreeing: ReadonlySet<string>, of: readonly MemberId[
   return count > everybody.size - count;
 }
 
-/** Dissertation 4.3: while a change is under way, separate majorities of the old and of the new servers. */
+/**
+ * Returns whether `agreeing` is a quorum. A joint configuration needs separate majorities of the old and the
+ * new voters (dissertation 4.3).
+ */
 export function decides(agreeing: ReadonlySet<string>, configuration: Configuration): boolean {
   const { voters, outgoing } = configuration;
   return isMajority(agreeing, voters) && (outgoing.length === 0 || isMajority(agreeing, outgoing));
 }
 
-/** Every set of voters that can decide. */
+/** Returns every subset of the voters that is a quorum. */
 export function quorumsOf(configuration: Configuration): ReadonlySet<string>[] {
   const everybody = new Set([...configuration.voters, ...configuration.outgoing].map(pair));
   return subsets([...everybody]).filter((subset) => decides(subset, configuration));
 }
 
-/** There is a quorum all of whose members agree. */
+/** Returns whether there is a quorum whose members all agree. */
 export function someQuorumAgrees(configuration: Configuration, agrees: (member: string) => boolean): boolean {
   return quorumsOf(configuration).some((quorum) => [...quorum].every(agrees));
 }
 
-/** The greatest of the values up to `limit` that all members of some quorum have reached. */
+/** Returns the highest value, up to `limit`, that all members of some quorum have reached. */
 export function reachedByAQuorum(
   configuration: Configuration,
   reached: (member: string) => number,
@@ -48,9 +51,9 @@ export function reachedByAQuorum(
   return 0;
 }
 
-/** For messages to people. */
+/** Formats a list of members for an error message. */
 export function list(pairs: Iterable<string>): string {
-  return [...pairs].join(', ') || 'nobody';
+  return [...pairs].join(', ') || 'no server';
 }
 
 function subsets(words: readonly string[]): Set<string>[] {

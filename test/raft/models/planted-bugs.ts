@@ -2,10 +2,10 @@ import { confirmedRound } from '../../../src/raft/replication/heartbeats.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { Cluster } from '../cluster.ts';
 
-/** Makes the cores of a cluster do what a wrong one would: their state or a message is changed behind their backs. */
+/** Injects a bug into a cluster by altering the state of its cores or the messages that they receive. */
 export type Plant = (cluster: Cluster) => void;
 
-/** Before each drain of a core. */
+/** Returns a bug that alters a core's state each time before its effects are drained. */
 function inState(change: (state: RaftState) => void): Plant {
   return (cluster) => {
     cluster.beforeDrain = ({ core }) => {
@@ -24,34 +24,34 @@ function grant(cluster: Cluster, id: string, mayBeGranted: (round: number) => bo
   }
 }
 
-/** Known bugs of reads and leases (ZOO L1 to L5), one at a time. */
+/** Known bugs in reads and leases (ZOO L1 to L5), by description. A test injects one at a time. */
 export const plantedBugs = {
-  'a read is granted before an entry of the own term is committed (L1)': (cluster) => {
+  "a read is granted before an entry of the leader's term is committed (L1)": (cluster) => {
     cluster.beforeDrain = ({ id, core }) => {
       if (core?.state.role !== 'leader') return;
       grant(cluster, id, (round) => round <= confirmedRound(core.state));
     };
   },
-  'a read is granted without a round (L2)': (cluster) => {
+  'a read is granted without a heartbeat round (L2)': (cluster) => {
     cluster.beforeDrain = ({ id, core }) => {
       if (core?.state.role === 'leader' && core.state.commitIndex >= core.state.termStartIndex) {
         grant(cluster, id, () => true);
       }
     };
   },
-  'a read is granted by the round that is under way already': inState((state) => {
+  'a read is confirmed by a heartbeat round that was already in flight': inState((state) => {
     for (const read of state.reads) {
       if (read.round === state.lastRound + 1) read.round = state.lastRound;
     }
   }),
-  'the lease goes on after a TimeoutNow': inState((state) => {
+  'the lease stays valid after a TimeoutNow': inState((state) => {
     if (!state.leaseForfeited) return;
-    // Given up at once, so that the invariants, which would tell, see nothing of it.
+    // Also cancel the transfer, so that the core's invariant checks do not catch the bug first.
     state.leaseForfeited = false;
     state.leadershipTransfer = null;
     state.timers.leadershipTransfer = null;
   }),
-  'the lease outlives a clock that went back (L3)': (cluster) => {
+  'the lease stays valid after the clock steps back (L3)': (cluster) => {
     const kept = new Map<string, (number | null)[]>();
     cluster.beforeDrain = ({ id, core }) => {
       if (core === null) return;
@@ -67,15 +67,15 @@ export const plantedBugs = {
       );
     };
   },
-  'the lease does not count the time in which the machine slept': (cluster) => {
+  'the lease ignores the time for which the machine was suspended': (cluster) => {
     for (const { core } of cluster.replicas) if (core !== null) core.clocksParted = () => {};
   },
-  'the lease allows for no drift': inState((state) => {
+  'the lease does not allow for clock drift': inState((state) => {
     for (const one of state.progress) {
       if (one.contactAt !== null) one.promisedUntil = one.contactAt + state.options.electionTimeoutMinMs;
     }
   }),
-  'the lease runs from when the answer came': (cluster) => {
+  'the lease starts when the heartbeat response arrives': (cluster) => {
     cluster.asHeard = (envelope) => {
       const { message, to } = envelope;
       if (message.kind !== 'HeartbeatResponse') return envelope;
@@ -87,22 +87,22 @@ export const plantedBugs = {
       return { ...envelope, message: { ...message, promiseMs } };
     };
   },
-  'a promise is forgotten by a restart': inState((state) => {
+  'a restart clears the vote hold-off': inState((state) => {
     state.silentUntil = 0;
   }),
-  'a promise is not kept': (cluster) => {
+  'the vote hold-off is ignored': (cluster) => {
     cluster.asHeard = (envelope) =>
       envelope.message.kind === 'RequestVote'
         ? { ...envelope, message: { ...envelope.message, leadershipTransfer: true } }
         : envelope;
   },
-  'a vote for a transfer looks at no log': (cluster) => {
+  'a vote for a transfer target skips the log comparison': (cluster) => {
     cluster.asHeard = (envelope) =>
       envelope.message.kind === 'RequestVote' && envelope.message.leadershipTransfer
         ? { ...envelope, message: { ...envelope.message, lastLogIndex: 1_000_000, lastLogTerm: 1_000_000 } }
         : envelope;
   },
-  'the stamp of an earlier boot is believed': (cluster) => {
+  'a freshness stamp from an earlier boot is accepted': (cluster) => {
     cluster.asHeard = (envelope) => {
       const { message } = envelope;
       if (message.kind !== 'Heartbeat' || message.freshness === null) return envelope;
@@ -110,15 +110,15 @@ export const plantedBugs = {
       return { ...envelope, message: { ...message, freshness: { ...message.freshness, boot } } };
     };
   },
-  'a stamp is proven by a round sent before it': inState((state) => {
+  'a freshness stamp is confirmed by a round sent before it': inState((state) => {
     for (const one of state.progress) {
       if (one.stamped !== null) one.stamped = { ...one.stamped, round: 0 };
     }
   }),
-  'a stamp outlives a clock that went back': inState((state) => {
+  'a freshness stamp stays valid after the clock steps back': inState((state) => {
     state.freshness.anomalyAt = null;
   }),
-  'what is not applied counts as fresh': inState((state) => {
+  'unapplied entries count as fresh': inState((state) => {
     const { freshness } = state;
     if (freshness.applying !== null) freshness.proven = freshness.applying;
   }),

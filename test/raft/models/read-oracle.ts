@@ -9,24 +9,25 @@ interface Sample {
 }
 
 /**
- * Sees the whole cluster, so it knows what no replica can: the greatest index that was committed anywhere at any
- * moment. It compares with that whatever a core says of its own state:
+ * Checks reads against the highest index committed anywhere in the cluster at each moment, which no single
+ * replica knows. It checks two properties:
  *
- *  - a read is granted at no index below what was committed anywhere when it was asked for. That is
- *    linearizability at the level of the core: whoever reads at that index misses no write that was acknowledged;
- *  - a bound on staleness is true: what was committed anywhere so long ago is applied here.
+ * - A read is never granted at an index below what was committed when the read was requested. This is
+ *   linearizability at the level of the core: a read at that index sees every acknowledged write.
+ * - A reported staleness bound is true: the replica has applied everything that was committed that long ago.
  *
- * It does not see what is read: that it is read from a state that holds the index is the node's.
+ * The oracle does not see the values read. The node is responsible for reading from a state that includes the
+ * granted index.
  */
 export class ReadOracle {
   granted = 0;
   grantedByLease = 0;
   stalenessTold = 0;
   readonly #cluster: Cluster;
-  /** What was committed when, from `now` on, in the order of time. */
+  /** Each increase of the highest commit index in the cluster, with the cluster time at which it happened. */
   readonly #greatest: { readonly now: number; readonly index: Index }[] = [{ now: -1, index: 0 }];
   readonly #asked = new Map<string, { readonly floor: Index; readonly lease: boolean }>();
-  /** By replica and boot: what its core took for the time when, latest last. */
+  /** Samples of each core's local time against the cluster time, oldest first, keyed by replica and boot. */
   readonly #times = new Map<string, Sample[]>();
 
   constructor(cluster: Cluster) {
@@ -38,14 +39,17 @@ export class ReadOracle {
     const target = this.#cluster.replica(id);
     const { core } = target;
     if (core === null) return;
-    // The id that the core gives next: a read may be granted before it is known.
+    // Predict the id of the read, because the core may grant the read before `read` returns the id.
     const { self, lastSequence } = core.state;
     const readId = { boot: self.boot, sequence: lastSequence + 1 };
     this.#asked.set(keyOf(target, readId), { floor: this.#greatest.at(-1)?.index ?? 0, lease: how.lease });
     this.#cluster.read(id, how);
   }
 
-  /** After every drain of a core. */
+  /**
+   * Records the core's commit index and checks its staleness bound. Call this after each drain of its
+   * effects.
+   */
   look(target: FakeReplica): void {
     const { core, id } = target;
     if (core === null) return;
@@ -57,7 +61,8 @@ export class ReadOracle {
     const run = `${id} ${state.self.incarnation} ${state.self.boot}`;
     const times = this.#times.get(run) ?? [];
     this.#times.set(run, times);
-    // A drain without an input finds the time of the last input; an anomaly may leave it where it was, much later.
+    // A drain without an input still shows the time of the last input, so it adds no sample. A clock anomaly
+    // does add one, because the local time can be unchanged although much time has passed.
     const last = times.at(-1);
     const { clockAnomalies: anomalies } = state;
     if (last?.local !== state.now || last.anomalies !== anomalies)
@@ -65,16 +70,16 @@ export class ReadOracle {
     const { proven } = state.freshness;
     if (proven === null) return;
     this.stalenessTold += 1;
-    // Where the clock stood still, the moment meant is the last of these: before it nothing can be told.
-    // Where it lies before the first of them, the clock ran before this run began.
+    // Convert `proven.at` to cluster time. If the local clock stopped, use the last matching sample, because
+    // no earlier time can be proven. If it precedes all samples, it is from before this boot, so extrapolate.
     const [first = { now, local: state.now }] = times;
     const since =
       times.findLast(({ local }) => local <= proven.at)?.now ?? first.now - 2 * (first.local - proven.at);
     const known = this.#greatest.findLast((one) => one.now < since)?.index ?? 0;
     if (state.appliedIndex >= known) return;
     throw new Error(
-      `${id} tells that it is ${state.now - proven.at} ms stale, has applied ${state.appliedIndex}, and misses ` +
-        `${known}, which was committed before ${since}; it is ${now}`,
+      `${id} reports a staleness of ${state.now - proven.at} ms, but has applied only ${state.appliedIndex} and lacks ` +
+        `${known}, which was committed before time ${since} (the time is now ${now})`,
     );
   }
 
@@ -86,11 +91,11 @@ export class ReadOracle {
     if (asked.lease) this.grantedByLease += 1;
     if (index >= asked.floor) return;
     throw new Error(
-      `read ${key}${asked.lease ? ' by lease' : ''} is granted at ${index}, and ${asked.floor} was committed before it`,
+      `read ${key}${asked.lease ? ' by lease' : ''} was granted at index ${index}, but ${asked.floor} was committed before it was requested`,
     );
   }
 }
 
 function keyOf({ id, disk }: FakeReplica, { boot, sequence }: RequestId): string {
-  return `${id} (life ${disk.life}) ${boot}.${sequence}`;
+  return `${id} (disk ${disk.generation}) ${boot}.${sequence}`;
 }

@@ -17,9 +17,12 @@ import { decides, list } from './naive-quorum.ts';
 import { diverge } from './rules.ts';
 import type { Observed, Server, Step } from './server.ts';
 
-/** Section 5.3 and 5.4 of the paper: how logs grow, and how far they are committed. */
+/** The rules of sections 5.3 and 5.4 of the paper: how logs grow, and how far they may be committed. */
 
-/** Figure 2, AppendEntries. What is taken is taken as a whole; a message may also be dropped. */
+/**
+ * Checks how a follower handled AppendEntries (figure 2), and returns the expected log. The follower must
+ * either accept all entries or drop the message.
+ */
 export function appended(
   server: Server,
   message: Extract<Envelope['message'], { kind: 'AppendEntries' }>,
@@ -30,12 +33,12 @@ export function appended(
   const floorMoved = observed.log.floor.index > server.log.floor.index;
   if (!holds(server.log, prevLogIndex, prevLogTerm)) {
     if (changed !== null && !floorMoved)
-      diverge('consistency', server, `took entries after ${prevLogIndex}/${prevLogTerm}: ${changed}`);
+      diverge('consistency', server, `accepted entries after ${prevLogIndex}/${prevLogTerm}: ${changed}`);
     return server.log;
   }
   const expected = withAppended(server.log, entries);
   const difference = differenceOf(expected, observed.log);
-  // Dropped, so nothing is known by it.
+  // The follower dropped the message, so its verified index does not advance.
   if (difference !== null && changed === null) return server.log;
   if (difference !== null && !floorMoved) diverge('conflict', server, difference);
   const verified = prevLogIndex + entries.length;
@@ -50,7 +53,7 @@ export function appendedByLeader(server: Server, { log: observed, commitIndex }:
   for (const entry of added) {
     if (entry.term !== currentTerm) diverge('appendOnly', server, `appended ${entry.index}/${entry.term}`);
     const begins = entry.index === server.termStart;
-    if (begins && entry.kind !== 'noop') diverge('noop', server, `begins its term with a ${entry.kind}`);
+    if (begins && entry.kind !== 'noop') diverge('noop', server, `began its term with a ${entry.kind} entry`);
     if (entry.kind === 'configuration') {
       const earlier = {
         ...log,
@@ -62,14 +65,17 @@ export function appendedByLeader(server: Server, { log: observed, commitIndex }:
   return { floor: log.floor, entries: [...log.entries, ...added] };
 }
 
-/** Figure 2, leaders: with the configuration in force before anything new is appended. */
+/**
+ * Checks an advance of the leader's commit index (figure 2), using the configuration that was in effect
+ * before this step appended anything.
+ */
 export function commitByCounting(server: Server, { commitIndex }: Observed): void {
   if (commitIndex === server.commitIndex) return;
   const { log } = server;
   const moved = `moved its commit index ${server.commitIndex} -> ${commitIndex}`;
   if (commitIndex < server.commitIndex) diverge('commitForward', server, moved);
   if (termAt(log, commitIndex) !== server.currentTerm) {
-    diverge('commitOwnTerm', server, `${moved}, of term ${termAt(log, commitIndex)}`);
+    diverge('commitOwnTerm', server, `${moved}, an entry of term ${termAt(log, commitIndex)}`);
   }
   const holders = new Set(
     [...server.matchIndex].filter(([, index]) => index >= commitIndex).map(([one]) => one),
@@ -80,7 +86,7 @@ export function commitByCounting(server: Server, { commitIndex }: Observed): voi
     diverge(
       'commitQuorum',
       server,
-      `${moved}, held by ${list(holders)}; configuration ${latest.configuration.id}`,
+      `${moved}, stored only by ${list(holders)} in configuration ${latest.configuration.id}`,
     );
   }
   server.commitIndex = commitIndex;
@@ -94,7 +100,11 @@ export function followCommit(server: Server, { heard, observed: { commitIndex } 
   const told =
     message !== undefined && 'term' in message && message.term === server.currentTerm ? toldBy(message) : 0;
   if (commitIndex > told || commitIndex > server.verifiedIndex) {
-    diverge('commitFollow', server, `${moved}; told ${told}, equal up to ${server.verifiedIndex}`);
+    diverge(
+      'commitFollow',
+      server,
+      `${moved}, but the leader sent ${told} and the logs are verified up to ${server.verifiedIndex}`,
+    );
   }
   server.commitIndex = commitIndex;
 }
@@ -110,19 +120,23 @@ export function checkInForce(server: Server, { configurations }: Observed): void
   );
   const found = configurations.map(({ index, id }) => `${id} at ${index}`);
   if (expected.join() !== found.join()) {
-    diverge('inForce', server, `has ${found.join(', ')}; in its log are ${expected.join(', ')}`);
+    diverge(
+      'inForce',
+      server,
+      `tracks the configurations ${found.join(', ')}, but its log contains ${expected.join(', ')}`,
+    );
   }
 }
 
-/** Null when the two are equal. */
+/** Describes the first difference between two logs, or returns null if they are equal. */
 export function differenceOf(expected: AbstractLog, found: AbstractLog): string | null {
   const [end, foundEnd] = [lastIndex(expected), lastIndex(found)];
   const from = expected.floor.index > found.floor.index ? expected.floor.index : found.floor.index;
   for (let index = from + 1; index <= end && index <= foundEnd; index += 1) {
     const [one, other] = [entryAt(expected, index), entryAt(found, index)];
     if (one !== other && (one === undefined || other === undefined || !sameEntry(one, other))) {
-      return `holds ${index}/${other?.term} ${other?.kind} where ${one?.term} ${one?.kind} is expected`;
+      return `has entry ${index}/${other?.term} ${other?.kind}, expected term ${one?.term} ${one?.kind}`;
     }
   }
-  return end === foundEnd ? null : `has a log that ends at ${foundEnd}, where ${end} is expected`;
+  return end === foundEnd ? null : `has a log that ends at ${foundEnd}, expected ${end}`;
 }

@@ -4,26 +4,26 @@ import type { Envelope } from '../../../src/raft/message.ts';
 import type { Cluster, FakeReplica } from '../cluster.ts';
 import { entryOn, type FakeDisk, latestSnapshot } from '../fake-disk.ts';
 
-/** What Raft promises of logs, leaders and votes (paper, figure 3), asked of everything that is said and done. */
+/** Checks every step and every sent message against Raft's safety properties (paper, figure 3). */
 export class SafetyOracle {
   readonly leaders = new Map<Term, string>();
   readonly committed: Entry[] = [];
   readonly votes = new Map<string, string>();
   readonly #cluster: Cluster;
-  /** Entries that once were on a disk: they may have been counted before they were lost. */
+  /** The entries that were on a disk before it was damaged. They may have counted towards a commit. */
   readonly #lost = new Set<string>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
-  /** The disk is about to lose what it holds from there on. */
+  /** Records that the replica's disk is about to lose its entries from index `from` on. */
   noteLost({ id, disk }: FakeReplica, from: Index): void {
     for (const { index, term } of disk.entries) if (index >= from) this.#lost.add(`${id} ${index}/${term}`);
     for (const { index, term } of disk.damage?.beyond ?? []) this.#lost.add(`${id} ${index}/${term}`);
   }
 
-  /** Election Safety, the invariants of each state, and State Machine Safety as entries are applied. */
+  /** Checks Election Safety, Leader Completeness and State Machine Safety after a step of the replica. */
   look(target: FakeReplica): void {
     const { id, core, applied } = target;
     if (core === null) return;
@@ -33,11 +33,13 @@ export class SafetyOracle {
       const known = this.leaders.get(hardState.term);
       if (known === undefined) {
         this.leaders.set(hardState.term, id);
-        // Leader Completeness: whatever was committed in earlier terms is in its log.
+        // Leader Completeness: a new leader's log contains every entry committed in earlier terms.
         for (const entry of this.committed) {
           if (entry.index < log.floorIndex) continue;
           if (termAt(log, entry.index) !== entry.term) {
-            throw new Error(`leader ${id} of term ${hardState.term} misses ${entry.index}/${entry.term}`);
+            throw new Error(
+              `leader ${id} of term ${hardState.term} lacks committed entry ${entry.index}/${entry.term}`,
+            );
           }
         }
       } else if (known !== id) {
@@ -45,11 +47,11 @@ export class SafetyOracle {
       }
     }
     for (let index = this.committed.length + 1; index <= state.settledIndex; index += 1) {
-      // An only voter may commit, apply and compact an entry in one go.
+      // A sole voter can commit, apply and compact an entry in a single step.
       const isAlone = this.#cluster.replicas.length === 1;
       const own = isAlone ? applied.find((entry) => entry.index === index) : undefined;
       if (index < log.floorIndex && own === undefined)
-        throw new Error(`a snapshot of ${id} holds ${index}, which nobody committed`);
+        throw new Error(`a snapshot of ${id} covers entry ${index}, which was never committed`);
       const term = termAt(log, index) ?? own?.term ?? -1;
       this.#checkOnQuorum(index, term);
       const entry = core.cachedEntries(index, index)?.[0];
@@ -58,17 +60,21 @@ export class SafetyOracle {
     const last = applied.at(-1);
     const same = last === undefined ? undefined : this.committed[last.index - 1];
     if (last !== undefined && same?.term !== last.term) {
-      throw new Error(`${id} applied ${last.index}/${last.term}, committed is ${same?.term}`);
+      throw new Error(
+        `${id} applied ${last.index}/${last.term}, but the committed entry has term ${same?.term}`,
+      );
     }
     if (state.settledIndex > 0 && state.settledIndex <= this.committed.length) {
       const term = termAt(log, state.settledIndex);
       if (this.committed[state.settledIndex - 1]?.term !== term) {
-        throw new Error(`${id} thinks ${state.settledIndex}/${term} is committed`);
+        throw new Error(
+          `${id} committed ${state.settledIndex}/${term}, but another entry is committed at that index`,
+        );
       }
     }
   }
 
-  /** At the moment it is first known to be committed, an entry is on the disks of a majority. */
+  /** Checks that a newly committed entry is on the disks of a majority. */
   #checkOnQuorum(index: Index, term: Term): void {
     const { replicas } = this.#cluster;
     const holders = replicas.filter(
@@ -79,23 +85,28 @@ export class SafetyOracle {
         (this.#lost.has(`${id} ${index}/${term}`) && promises(disk, { index, term })),
     ).length;
     if (holders * 2 <= replicas.length) {
-      throw new Error(`${index}/${term} is committed and on ${holders} of ${replicas.length} disks`);
+      throw new Error(`${index}/${term} is committed but is on only ${holders} of ${replicas.length} disks`);
     }
   }
 
-  /** Nothing is said that the speaker's disk does not hold; nobody votes twice in a term, or is told what is not so. */
+  /**
+   * Checks an outgoing message: votes and acknowledgements must be backed by the sender's disk, no replica
+   * votes twice in a term, and no replica is wrongly accused of a rolled-back disk.
+   */
   checkSaid({ id, disk }: FakeReplica, { message, to }: Envelope): void {
     if (message.kind === 'JoinAnswer' && message.answer === 'boot-went-back') {
-      throw new Error(`${id} has ${to.id} throw away its disk, which nobody copied or put back`);
+      throw new Error(
+        `${id} answered boot-went-back to ${to.id}, whose disk was never copied or rolled back`,
+      );
     }
-    const says = `${id} says ${message.kind} of term ${message.kind === 'RequestVote' ? message.term : ''}`;
+    const says = `${id} sent ${message.kind} of term ${message.kind === 'RequestVote' ? message.term : ''}`;
     if (message.kind === 'RequestVote' || (message.kind === 'VoteResponse' && message.granted)) {
       const candidate = message.kind === 'RequestVote' ? id : to.id;
       if (disk.hardState.term !== message.term || disk.hardState.votedFor?.id !== candidate) {
-        throw new Error(`${says}, on disk is ${JSON.stringify(disk.hardState)}`);
+        throw new Error(`${says}, but its hard state on disk is ${JSON.stringify(disk.hardState)}`);
       }
       const key = `${id} in ${message.term}`;
-      if ((this.votes.get(key) ?? candidate) !== candidate) throw new Error(`${key} votes twice`);
+      if ((this.votes.get(key) ?? candidate) !== candidate) throw new Error(`${key} voted twice`);
       this.votes.set(key, candidate);
     }
     if (
@@ -104,18 +115,20 @@ export class SafetyOracle {
     ) {
       const leader = this.#cluster.replica(to.id);
       if (disk.hardState.term !== message.term) throw new Error(`${says}: the term is not on disk`);
-      // What a durable snapshot covers is found after a crash, whatever the log on the disk still holds there.
+      // Entries covered by a durable snapshot survive a crash, whatever the log on disk contains at those
+      // indexes.
       if (message.matchIndex <= (latestSnapshot(disk)?.meta.index ?? 0)) return;
       const own = entryOn(disk, message.matchIndex);
-      if (own === undefined) throw new Error(`${says}: match beyond its disk`);
+      if (own === undefined) throw new Error(`${says}: matchIndex is beyond the log on its disk`);
       const { core } = leader;
       if (core?.state.role !== 'leader' || core.state.hardState.term !== message.term) return;
       if (own.index < core.state.log.floorIndex) return;
-      if (termAt(core.state.log, own.index) !== own.term) throw new Error(`${says}: another entry`);
+      if (termAt(core.state.log, own.index) !== own.term)
+        throw new Error(`${says}: the entry at matchIndex differs from the leader's`);
     }
   }
 
-  /** Log Matching (paper 5.3) over what is in memory. */
+  /** Checks Log Matching (paper 5.3) on the in-memory logs of the running replicas. */
   checkLogMatching(): void {
     const logs = this.#cluster.replicas.flatMap(({ core }) => (core === null ? [] : [core.state.log]));
     for (const [position, one] of logs.entries()) {
@@ -124,7 +137,7 @@ export class SafetyOracle {
         const first = Math.max(1, one.floorIndex, other.floorIndex);
         for (let index = first; index <= one.lastIndex && index <= other.lastIndex; index += 1) {
           const same = termAt(one, index) === termAt(other, index);
-          if (same && !agreed) throw new Error(`two logs agree at ${index} and not before`);
+          if (same && !agreed) throw new Error(`two logs match at index ${index} but differ before it`);
           agreed = same;
         }
       }
@@ -133,8 +146,9 @@ export class SafetyOracle {
 }
 
 /**
- * Whether its disk still says that up to this entry there may have been more than it holds: then it votes as if it held
- * it, whether the disk lost the entry, or it stood behind what was lost and a leader's log or snapshot took its place.
+ * Returns whether the disk still records that it may have lost this entry. If so, the replica votes as if it
+ * had the entry. That covers both an entry lost to damage and one after the hole that a leader's log or
+ * snapshot then replaced.
  */
 function promises(
   { damage, hardState: { missing } }: FakeDisk,

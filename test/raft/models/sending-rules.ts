@@ -18,23 +18,23 @@ import { questionKey, snapshotKey } from './server.ts';
 interface Sent {
   readonly envelope: Envelope;
   readonly step: Step;
-  /** Before or after the step. */
+  /** Whether the server was the leader before or after the step. */
   readonly wasLeader: boolean;
-  /** The log it spoke of: before a prefix of it was forgotten. */
+  /** The log from which the message was built, before any compaction in the same step. */
   readonly log: AbstractLog;
 }
 
-/** By pair: to which leader it promised to vote for nobody else, and until when. */
+/** The vote hold-off of each member identity: which leader it supports, and until when. */
 export interface Promises {
   readonly promises: Map<string, { readonly to: string; readonly until: number }>;
 }
 
-/** What a server that is in this state after a step may have said in it. */
+/** Checks that a server in this state after a step was allowed to send the message during that step. */
 export function checkSent(model: Promises, server: Server, sent: Sent): void {
   const { message, to } = sent.envelope;
   if (!('term' in message)) return;
   checkTerm(server, message, sent.step);
-  const what = `says ${message.kind} to ${to.id}`;
+  const what = `sent ${message.kind} to ${to.id}`;
   const require = (holds: boolean, rule: Rule, why: string): void => {
     if (!holds) diverge(rule, server, `${what}: ${why}`);
   };
@@ -50,35 +50,38 @@ export function checkSent(model: Promises, server: Server, sent: Sent): void {
     case 'RequestVote': {
       const isEnd =
         message.lastLogIndex === lastIndex(sent.log) && message.lastLogTerm === lastTerm(sent.log);
-      require(server.role === 'candidate' || server.role === 'leader', 'askForVotes', `it is ${server.role}`);
-      require(isEnd, 'askForVotes', `of another end, ${message.lastLogIndex}/${message.lastLogTerm}`);
+      require(server.role === 'candidate' ||
+        server.role === 'leader', 'askForVotes', `its role is ${server.role}`);
+      require(isEnd, 'askForVotes', `its log does not end at ${message.lastLogIndex}/${message.lastLogTerm}`);
       require(isVoteStable(server, server.pair), 'votePersisted', 'its own vote is not durable');
-      require(!message.leadershipTransfer || server.byTransfer, 'waive', 'nobody asked it to campaign');
+      require(!message.leadershipTransfer || server.byTransfer, 'waive', 'it did not receive a TimeoutNow');
       return;
     }
     case 'VoteResponse':
-      if (message.granted) require(isVoteStable(server, nameOf(to)), 'votePersisted', 'granted, not durable');
+      if (message.granted)
+        require(isVoteStable(server, nameOf(to)), 'votePersisted', 'the granted vote is not durable');
       return;
     case 'AppendEntries': {
-      require(sent.wasLeader, 'sendOwnLog', 'it does not lead');
+      require(sent.wasLeader, 'sendOwnLog', 'it is not the leader');
       const { prevLogIndex, prevLogTerm, entries } = message;
       require(termAt(sent.log, prevLogIndex) ===
-        prevLogTerm, 'sendOwnLog', `after ${prevLogIndex}/${prevLogTerm}`);
+        prevLogTerm, 'sendOwnLog', `its log has no entry ${prevLogIndex}/${prevLogTerm}`);
       const own = entries.every((entry) => {
         const held = entryAt(sent.log, entry.index);
         return held !== undefined && sameEntry(held, entry);
       });
-      require(own, 'sendOwnLog', 'entries that it does not hold');
+      require(own, 'sendOwnLog', 'the entries are not in its log');
       require(message.leaderCommit <=
-        server.commitIndex, 'sendCommit', `commit index ${message.leaderCommit}`);
+        server.commitIndex, 'sendCommit', `it has not reached commit index ${message.leaderCommit}`);
       return;
     }
     case 'Heartbeat': {
-      require(sent.wasLeader, 'sendOwnLog', 'it does not lead');
+      require(sent.wasLeader, 'sendOwnLog', 'it is not the leader');
       require(message.leaderCommit <=
-        server.commitIndex, 'sendCommit', `commit index ${message.leaderCommit}`);
+        server.commitIndex, 'sendCommit', `it has not reached commit index ${message.leaderCommit}`);
       const known = server.matchIndex.get(nameOf(to)) ?? 0;
-      require(message.leaderCommit <= known, 'heartbeatCommit', `${message.leaderCommit}, known is ${known}`);
+      require(message.leaderCommit <=
+        known, 'heartbeatCommit', `commit index ${message.leaderCommit} is above matchIndex ${known}`);
       server.lastRound = message.round;
       return;
     }
@@ -91,8 +94,10 @@ export function checkSent(model: Promises, server: Server, sent: Sent): void {
       notePromise(model, server, nameOf(to), sent.step.now + message.promiseMs);
       return;
     case 'InstallSnapshot':
-      require(sent.wasLeader, 'sendSnapshot', 'it does not lead');
-      require(server.snapshots.has(snapshotKey(message.snapshot)), 'sendSnapshot', 'it holds no such one');
+      require(sent.wasLeader, 'sendSnapshot', 'it is not the leader');
+      require(server.snapshots.has(
+        snapshotKey(message.snapshot),
+      ), 'sendSnapshot', 'it has not stored that snapshot');
       return;
     case 'TimeoutNow': {
       const { configuration } = latestConfigurations(sent.log).latest;
@@ -102,14 +107,16 @@ export function checkSent(model: Promises, server: Server, sent: Sent): void {
       const isListed = [...configuration.voters, ...configuration.outgoing].some(
         (one) => nameOf(one) === target,
       );
-      require(sent.wasLeader, 'transfer', 'it does not lead');
-      require(again || (holds && isListed), 'transfer', `match ${server.matchIndex.get(target)}`);
+      require(sent.wasLeader, 'transfer', 'it is not the leader');
+      require(again ||
+        (holds &&
+          isListed), 'transfer', `the target is behind or not a voter (matchIndex ${server.matchIndex.get(target)})`);
       server.handedOverTo.add(target);
       return;
     }
     case 'ReadIndexRequest':
       require(server.role !== 'leader' &&
-        server.leader === nameOf(to), 'askLeader', 'which it does not hear');
+        server.leader === nameOf(to), 'askLeader', 'the receiver is not its current leader');
       return;
     case 'ReadIndexResponse': {
       const { configuration } = latestConfigurations(sent.log).latest;
@@ -117,10 +124,11 @@ export function checkSent(model: Promises, server: Server, sent: Sent): void {
       const confirming = new Set([server.pair]);
       for (const [name, round] of server.answeredRounds) if (round > since) confirming.add(name);
       const { index } = message;
-      require(sent.wasLeader, 'readIndex', 'it does not lead');
-      require(index === server.commitIndex, 'readIndex', `${index}, its own is ${server.commitIndex}`);
-      require(index >= (server.termStart ?? 0), 'readIndex', 'nothing of its term is committed');
-      require(decides(confirming, configuration), 'readIndex', `confirmed by ${list(confirming)}`);
+      require(sent.wasLeader, 'readIndex', 'it is not the leader');
+      require(index ===
+        server.commitIndex, 'readIndex', `the index is ${index}, but its commit index is ${server.commitIndex}`);
+      require(index >= (server.termStart ?? 0), 'readIndex', 'no entry of its term is committed');
+      require(decides(confirming, configuration), 'readIndex', `confirmed only by ${list(confirming)}`);
       return;
     }
     default:
@@ -135,7 +143,7 @@ function checkTerm(server: Server, message: RaftMessage, { heard }: Step): void 
     term = asked.term;
   }
   if (message.term === term && term >= server.currentTerm) return;
-  diverge('carryTerm', server, `says ${message.kind} of term ${message.term}, not ${term}`);
+  diverge('carryTerm', server, `sent ${message.kind} with term ${message.term}, expected ${term}`);
 }
 
 function checkAcknowledgement(
@@ -145,14 +153,18 @@ function checkAcknowledgement(
   require: (holds: boolean, rule: Rule, why: string) => void,
 ): void {
   const { stable, log } = server;
-  require(server.role !== 'leader' && server.leader === to, 'acknowledge', 'which does not lead');
+  require(server.role !== 'leader' &&
+    server.leader === to, 'acknowledge', 'the receiver is not its current leader');
   require(stable.currentTerm ===
     server.currentTerm, 'acknowledge', `its term on disk is ${stable.currentTerm}`);
   const durable = stablePrefix(log, stable.log);
-  require(matchIndex <= durable, 'acknowledge', `match ${matchIndex}, on disk is ${durable}`);
+  require(matchIndex <=
+    durable, 'acknowledge', `matchIndex ${matchIndex} is above its durable index ${durable}`);
   const equal = server.verifiedIndex;
-  require(matchIndex <= equal, 'acknowledge', `match ${matchIndex}, known equal is ${equal}`);
-  require(verifiedIndex <= equal, 'acknowledge', `verified ${verifiedIndex}, known equal is ${equal}`);
+  require(matchIndex <=
+    equal, 'acknowledge', `matchIndex ${matchIndex} is above its verified index ${equal}`);
+  require(verifiedIndex <=
+    equal, 'acknowledge', `verifiedIndex ${verifiedIndex} is above its actual verified index ${equal}`);
 }
 
 function isVoteStable({ stable, currentTerm }: Server, candidate: string): boolean {

@@ -5,18 +5,21 @@ import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { AbstractLog } from './abstract-log.ts';
 
-/** What would be found after a crash now. */
+/** The durable state that a server would recover if it crashed now. */
 export interface Stable {
   readonly currentTerm: Term;
   readonly votedFor: string | null;
   readonly log: AbstractLog;
 }
 
-/** The state of figure 2, and what messages have taught a server in its current term. */
+/**
+ * The model's state for one server: the state of figure 2, plus what it learned from messages in its current
+ * term.
+ */
 export interface Server {
-  /** For messages to people. */
+  /** The server's id, for error messages. */
   readonly name: string;
-  /** Its (id, incarnation) as one word, as everywhere here. */
+  /** The server's identity as the string `id/incarnation`. The model refers to all members in this form. */
   readonly pair: string;
   stable: Stable;
   currentTerm: Term;
@@ -25,31 +28,37 @@ export interface Server {
   log: AbstractLog;
   commitIndex: Index;
 
-  /** Whose votes came, and whose pre-votes for the next term. */
+  /**
+   * The members that granted this server a vote in this term (`votes`) or a pre-vote for the next
+   * (`preVotes`).
+   */
   readonly votes: Set<string>;
   readonly preVotes: Set<string>;
-  /** Leader: what each said it holds. */
+  /** On a leader, the highest index that each peer has acknowledged. */
   readonly matchIndex: Map<string, Index>;
-  /** Whom it heard as leader of this term. */
+  /** The leader of the current term, or null if no message from it has arrived. */
   leader: string | null;
-  /** Follower: up to where the logs of the leader and its own are known equal. */
+  /** On a follower, the highest index up to which its log is known to match the leader's. */
   verifiedIndex: Index;
-  /** Where its office begins; null when it does not lead. */
+  /** The index of the first entry of this leader's term, or null if the server is not the leader. */
   termStart: Index | null;
-  /** It campaigns because the leader of the term before asked for it. */
+  /** Whether the server is campaigning because the previous term's leader sent it a TimeoutNow. */
   byTransfer: boolean;
-  /** Leader: to whom it handed over in this term, as far as it may. */
+  /** On a leader, the peers to which it has sent a valid TimeoutNow in this term. */
   readonly handedOverTo: Set<string>;
-  /** Leader: the last round of heartbeats that it sent, and the last one that each answered. */
+  /**
+   * On a leader, the last heartbeat round that it sent. `answeredRounds` has the last round each peer
+   * acknowledged.
+   */
   lastRound: number;
   readonly answeredRounds: Map<string, number>;
-  /** Leader: what it was asked, and the last round that it had sent before. */
+  /** On a leader, each ReadIndex request received, with the last heartbeat round sent before it arrived. */
   readonly questions: Map<string, number>;
-  /** Snapshots that it stored, by `snapshotKey`. */
+  /** The snapshots that the server has stored, by `snapshotKey`. */
   readonly snapshots: Set<string>;
 }
 
-/** What one step of the core brought: seen from outside, to be explained by the rules. */
+/** The state and output of a core after one step, which the model checks against its rules. */
 export interface Observed {
   readonly currentTerm: Term;
   readonly votedFor: string | null;
@@ -57,20 +66,20 @@ export interface Observed {
   readonly commitIndex: Index;
   readonly applyingIndex: Index;
   readonly log: AbstractLog;
-  /** As the core keeps them beside its log. */
+  /** The list of configurations that the core tracks alongside its log. */
   readonly configurations: readonly { readonly index: Index; readonly id: string }[];
   readonly sent: readonly Envelope[];
 }
 
 export interface Step {
-  /** The message that this step answers; null when it is about time, storage or an operator. */
+  /** The message that caused this step, or null if a timer, the storage or an operator caused it. */
   readonly heard: Envelope | null;
-  /** It came with a message that was meant for somebody else. */
+  /** Whether the step was caused by a message addressed to another incarnation or cluster. */
   readonly misaddressed: boolean;
   readonly now: number;
   readonly observed: Observed;
   readonly stable: Stable;
-  /** Stored since the last step. */
+  /** The snapshots stored since the previous step. */
   readonly stored: readonly SnapshotMeta[];
 }
 
@@ -78,7 +87,7 @@ export function snapshotKey({ index, term, size, digest }: SnapshotMeta): string
   return `${index}/${term} ${size} ${digest}`;
 }
 
-/** One question of one asker. */
+/** Returns a key that identifies one ReadIndex request from one server. */
 export function questionKey(asker: string, { boot, sequence }: RequestId): string {
   return `${asker} ${boot}.${sequence}`;
 }
@@ -111,7 +120,7 @@ export function newServer(
   };
 }
 
-/** What was heard in an old term means nothing in the new one. */
+/** Moves the server to a new term as a follower, and clears everything that it learned in the old term. */
 export function enterTerm(server: Server, term: Term, votedFor: string | null): void {
   server.currentTerm = term;
   server.votedFor = votedFor;

@@ -8,8 +8,8 @@ function heartbeat(round: number, freshness: Heartbeat['freshness'] = null): Hea
   return { kind: 'Heartbeat', term: 1, round, leaderCommit: 0, freshness };
 }
 
-describe('how stale a follower may be', () => {
-  /** Its clock reads 1000, and it has just stamped an answer. */
+describe('the staleness bound of a follower', () => {
+  /** Returns a follower that has just sent a heartbeat response stamped with its local time, 1000. */
   function stamped(): Single {
     const n1 = new Single({ options: { clockGapMs: 1_000_000 } });
     n1.now = 1000;
@@ -18,16 +18,16 @@ describe('how stale a follower may be', () => {
     return n1;
   }
 
-  test('is the age of the stamp that came back, by its own clock', () => {
+  test("is the age, by the follower's clock, of the timestamp that the leader echoed", () => {
     const n1 = stamped();
     n1.now = 1200;
     n1.hear('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 0 }));
     expect(n1.core.staleness(1250)).toBe(250);
   });
 
-  test('is unknown after a step back of its clock, also by a stamp of the moment at which it stood still', () => {
+  test('is unknown after its clock steps back, until the leader echoes a later timestamp', () => {
     const n1 = stamped();
-    // Who knows how long ago it read 1000, and how often.
+    // After the step back, the follower cannot know how long ago its clock read 1000.
     n1.at(400);
     n1.hear('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 0 }));
     expect(n1.core.staleness(400)).toBe(null);
@@ -38,14 +38,14 @@ describe('how stale a follower may be', () => {
     expect(n1.core.staleness(520)).toBe(20);
   });
 
-  test('is not told by a stamp of another boot, nor by one of a time to come', () => {
+  test('is not proven by a timestamp from another boot or from the future', () => {
     const n1 = stamped();
     n1.hear('n2', heartbeat(2, { boot: 2, stamp: 900, index: 0 }));
     n1.hear('n2', heartbeat(3, { boot: 1, stamp: 1001, index: 0 }));
     expect(n1.core.staleness(1100)).toBe(null);
   });
 
-  test('counts what is applied, not what is known', () => {
+  test('is proven only once the index that came with the timestamp is applied', () => {
     const n1 = stamped();
     n1.now = 1100;
     n1.hear('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 1 }));
@@ -64,8 +64,8 @@ describe('how stale a follower may be', () => {
   });
 });
 
-describe('how stale a leader may be', () => {
-  test('nothing is known before an entry of its own term is committed', () => {
+describe('the staleness bound of a leader', () => {
+  test("is unknown until an entry from the leader's term is committed", () => {
     const n1 = new Single().lead();
     n1.hear('n2', {
       kind: 'HeartbeatResponse',
@@ -80,7 +80,7 @@ describe('how stale a leader may be', () => {
     expect(n1.state.progress.map(({ stamped }) => stamped)).toEqual([null, null]);
   });
 
-  test('the only voter misses nothing, though it sends no heartbeats', () => {
+  test('is 0 for a sole voter, although it sends no heartbeats', () => {
     const cluster = new Cluster(['n1']);
     cluster.run(10);
     expect(cluster.staleness('n1')).toBe(0);
@@ -88,7 +88,7 @@ describe('how stale a leader may be', () => {
     expect(cluster.staleness('n1')).toBe(0);
   });
 
-  test('nothing is known by an only voter that was just started, though its first round needs no answer', () => {
+  test('is unknown for a sole voter that has just started, although its first round needs no response', () => {
     const configuration = { ...votersOf('n1'), learners: [memberOf('n2')] };
     const n1 = new Single({ entries: logOf(configuration, [1, 1, 1]) }).persistAll();
     expect(n1.state).toMatchObject({ role: 'leader', appliedIndex: 0 });
@@ -96,7 +96,7 @@ describe('how stale a leader may be', () => {
     expect(n1.core.staleness(0)).toBe(null);
   });
 
-  test('nor does it while it has not applied', () => {
+  test('is unknown for a sole voter until it has applied all committed entries', () => {
     const n1 = new Single({ configuration: votersOf('n1') }).persistAll();
     expect(n1.core.staleness(0)).toBe(null);
     n1.core.applied(10, 1);

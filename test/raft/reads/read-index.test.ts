@@ -7,14 +7,13 @@ import { Single } from '../single.ts';
 
 const leases = { clockDriftMaxRatio: 0.1 };
 
-/** n1 leads n1, n2 and n3, and has committed an entry of its term. */
 const notTo =
   (...ids: string[]) =>
   ({ to }: Envelope): boolean =>
     !ids.includes(to.id);
 
 describe('a read', () => {
-  test('that must not stand on a clock is not granted with a later one that goes by the lease', () => {
+  test('that does not allow the lease is not granted along with a later lease read', () => {
     const cluster = led(leases);
     const linearizable = cluster.read('n1');
     const byLease = cluster.read('n1', { lease: true });
@@ -24,7 +23,7 @@ describe('a read', () => {
     expect(cluster.grantedAt('n1', linearizable)).toBe(2);
   });
 
-  test('is granted by its own id, also where one question asked for many', () => {
+  test('is granted under its own id, even if one ReadIndex request covered several reads', () => {
     const cluster = led();
     const last = cluster.read('n2', { count: 3 });
     expect(cluster.underWay('ReadIndexRequest').map(({ readId }) => readId)).toEqual([last]);
@@ -34,7 +33,7 @@ describe('a read', () => {
     );
   });
 
-  test('that nobody waits for holds up no later one', () => {
+  test('that is cancelled does not block later reads', () => {
     const cluster = led();
     const abandoned = cluster.read('n2');
     cluster.network = [];
@@ -46,7 +45,7 @@ describe('a read', () => {
     expect(cluster.grantedAt('n2', abandoned)).toBe(null);
   });
 
-  test('that is cancelled leaves those asked for together with it', () => {
+  test('that is cancelled does not affect the other pending reads', () => {
     const cluster = led();
     const first = cluster.read('n2');
     const second = cluster.read('n2');
@@ -56,21 +55,21 @@ describe('a read', () => {
     expect(cluster.grantedAt('n2', second)).toBe(null);
   });
 
-  test('of a learner is granted like any other, and counts for no quorum', () => {
+  test("on a learner is granted like any other, but a learner's response confirms no read", () => {
     const cluster = led();
     const readId = cluster.read('n1');
     cluster.settle(notTo('n2', 'n3'));
     expect(cluster.grantedAt('n1', readId)).toBe(null);
   });
 
-  test('of somebody who is no member is not answered', () => {
+  test('from a non-member is dropped', () => {
     const n1 = new Single().lead();
     n1.hear('n9', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence: 1 }, lease: false });
     expect(n1.state.drops).toEqual({ 'not-a-member': 1 });
     expect(n1.state.reads).toEqual([]);
   });
 
-  test('takes one place per asker on a leader, however many are asked for', () => {
+  test("replaces the same peer's earlier request on the leader, so each peer takes one slot", () => {
     const n1 = new Single().lead();
     for (let sequence = 1; sequence <= 50; sequence += 1) {
       n1.hear('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence }, lease: false });
@@ -78,14 +77,14 @@ describe('a read', () => {
     expect(n1.state.reads.map(({ readId }) => readId.sequence)).toEqual([50]);
   });
 
-  test('of an earlier boot gives way to one of a later boot, though that counts from the start', () => {
+  test('from a later boot replaces one from an earlier boot, even with a lower sequence number', () => {
     const n1 = new Single().lead();
     n1.hear('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence: 90 }, lease: false });
     n1.hear('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 2, sequence: 1 }, lease: false }, 2);
     expect(n1.state.reads.map(({ readId }) => readId)).toEqual([{ boot: 2, sequence: 1 }]);
   });
 
-  test('is not granted by an answer to another boot', () => {
+  test('is not granted by a response addressed to an earlier boot', () => {
     const n1 = new Single({ boot: 2 });
     n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
     n1.core.requestRead(0, false);
@@ -95,7 +94,7 @@ describe('a read', () => {
     expect(n1.state.reads).toHaveLength(1);
   });
 
-  test('of the only voter is granted at once', () => {
+  test('on a sole voter is granted at once', () => {
     const n1 = new Single({ configuration: votersOf('n1') }).persistAll();
     n1.core.requestRead(0, false);
     n1.drain();
@@ -103,8 +102,8 @@ describe('a read', () => {
   });
 });
 
-describe('reads that never end', () => {
-  /** One each 20 ms for a second, so that a round follows the other. */
+describe('continuous reads', () => {
+  /** Requests a read every 20 ms for 800 ms, so that heartbeat rounds follow each other without a break. */
   function readOn(cluster: Cluster, passes: (envelope: Envelope) => boolean): void {
     for (let time = 0; time < 40; time += 1) {
       cluster.read('n1');
@@ -112,7 +111,7 @@ describe('reads that never end', () => {
     }
   }
 
-  test('do not put off that a lost TimeoutNow is repeated', () => {
+  test('do not delay the resending of a lost TimeoutNow', () => {
     const cluster = led();
     cluster.transfer('n1', 'n2');
     expect(cluster.underWay('TimeoutNow')).toHaveLength(1);
@@ -121,7 +120,7 @@ describe('reads that never end', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('make no more rounds than they need, with a heartbeat each interval besides', () => {
+  test('cause one heartbeat round each, in addition to the regular heartbeats', () => {
     const cluster = led();
     const before = cluster.core('n1').state.lastRound;
     readOn(cluster, () => true);

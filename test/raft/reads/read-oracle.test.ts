@@ -4,7 +4,10 @@ import { Cluster } from '../cluster.ts';
 import { type PlantedBug, plantedBugs } from '../models/planted-bugs.ts';
 import { ReadOracle } from '../models/read-oracle.ts';
 
-/** n1 leads the others, and its entry of this term, 2, is committed everywhere. */
+/**
+ * A cluster checked by a `ReadOracle`, optionally with an injected bug. It starts with n1 as leader and its
+ * no-op (entry 2) committed on every replica.
+ */
 class Story extends Cluster {
   readonly oracle: ReadOracle;
 
@@ -18,14 +21,16 @@ class Story extends Cluster {
     this.run(120);
   }
 
-  /** What is under way and does not pass stays under way. */
+  /** Delivers the messages for which `passes` returns true, and leaves the others in flight. */
   pass(passes: (envelope: Envelope) => boolean): void {
     for (let next = this.network.find(passes); next !== undefined; next = this.network.find(passes)) {
       this.deliver(next);
     }
   }
 
-  /** If it can, `id` wins with the help of `others`, and commits its first entry. */
+  /**
+   * Starts a campaign for `id`, with only `others` reachable. If `id` wins, it also commits its first entry.
+   */
   campaign(id: string, ...others: string[]): void {
     const among = ({ from, to }: Envelope): boolean => {
       const inside = [id, ...others];
@@ -57,7 +62,7 @@ const between =
   ({ from, to }: Envelope): boolean =>
     ids.includes(from.id) && ids.includes(to.id);
 
-/** n1 is stopped while n3 and n2 elect another leader, and wakes. */
+/** Returns a cluster in which leader n1 is paused, and n2 and n3 have since elected n3. */
 function leaderPaused(bug: PlantedBug | null, options = {}): Story {
   const story = new Story(bug, three, options);
   story.pause('n1');
@@ -67,7 +72,10 @@ function leaderPaused(bug: PlantedBug | null, options = {}): Story {
   return story;
 }
 
-/** n3 was cut off for long enough to campaign, while n2 promised n1 not to vote. */
+/**
+ * Returns a cluster in which n3 was partitioned for almost an election timeout, while n2's vote hold-off for
+ * leader n1 is still active.
+ */
 function thirdCutOff(bug: PlantedBug | null, options = {}): Story {
   const story = new Story(bug, three, options);
   story.network = [];
@@ -76,9 +84,11 @@ function thirdCutOff(bug: PlantedBug | null, options = {}): Story {
   return story;
 }
 
-/** Each leads a cluster to where the bug, and the bug alone, makes a core say what is not so. */
+/**
+ * One scenario per planted bug. Each makes a core report something false if, and only if, the bug is present.
+ */
 const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> = {
-  'a read is granted before an entry of the own term is committed (L1)': (bug) => {
+  "a read is granted before an entry of the leader's term is committed (L1)": (bug) => {
     const story = new Story(bug, three);
     // n1 knows that x is committed, and n2 does not.
     story.propose('n1', 'x');
@@ -96,13 +106,13 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.pass((envelope) => between('n2', 'n3')(envelope) && heartbeats(envelope));
     return story;
   },
-  'a read is granted without a round (L2)': (bug) => {
+  'a read is granted without a heartbeat round (L2)': (bug) => {
     const story = leaderPaused(bug);
     story.resume('n1');
     story.oracle.ask('n1', { lease: false });
     return story;
   },
-  'a read is granted by the round that is under way already': (bug) => {
+  'a read is confirmed by a heartbeat round that was already in flight': (bug) => {
     const story = new Story(bug, three);
     story.oracle.ask('n1', { lease: false });
     story.pass(link('n1', 'n2'));
@@ -114,7 +124,7 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.pass(link('n2', 'n1', 'HeartbeatResponse'));
     return story;
   },
-  'the lease goes on after a TimeoutNow': (bug) => {
+  'the lease stays valid after a TimeoutNow': (bug) => {
     const story = new Story(bug, three);
     story.transfer('n1', 'n2');
     story.pass(link('n1', 'n2', 'TimeoutNow'));
@@ -123,7 +133,7 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.oracle.ask('n1', { lease: true });
     return story;
   },
-  'the lease outlives a clock that went back (L3)': (bug) => {
+  'the lease stays valid after the clock steps back (L3)': (bug) => {
     const story = leaderPaused(bug);
     story.setClock('n1', { byMs: -700 });
     story.resume('n1');
@@ -131,9 +141,9 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.oracle.ask('n1', { lease: true });
     return story;
   },
-  'the lease does not count the time in which the machine slept': (bug) => {
+  'the lease ignores the time for which the machine was suspended': (bug) => {
     const story = new Story(bug, three, { clockGapMs: 250 });
-    // Its lease would end in about 450 ms. It sleeps for 240 of the 540 that pass.
+    // The lease would end in about 450 ms. Of the 540 ms that pass, n1 is suspended for 240 ms.
     story.pause('n1');
     story.now += 540;
     story.campaign('n3', 'n2');
@@ -144,7 +154,7 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.oracle.ask('n1', { lease: true });
     return story;
   },
-  'the lease allows for no drift': (bug) => {
+  'the lease does not allow for clock drift': (bug) => {
     const story = new Story(bug, three, { clockDriftMaxRatio: 0.4 });
     story.setClock('n1', { rate: 0.75 });
     for (const id of ['n2', 'n3']) story.setClock(id, { rate: 1.25 });
@@ -157,7 +167,7 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.oracle.ask('n1', { lease: true });
     return story;
   },
-  'the lease runs from when the answer came': (bug) => {
+  'the lease starts when the heartbeat response arrives': (bug) => {
     const story = new Story(bug, three);
     story.now += 100;
     story.tick('n1');
@@ -170,7 +180,7 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.oracle.ask('n1', { lease: true });
     return story;
   },
-  'a promise is forgotten by a restart': (bug) => {
+  'a restart clears the vote hold-off': (bug) => {
     const story = thirdCutOff(bug);
     story.crash('n2');
     story.start('n2');
@@ -178,13 +188,13 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.oracle.ask('n1', { lease: true });
     return story;
   },
-  'a promise is not kept': (bug) => {
+  'the vote hold-off is ignored': (bug) => {
     const story = thirdCutOff(bug, { preVote: false });
     story.campaign('n3', 'n2');
     story.oracle.ask('n1', { lease: true });
     return story;
   },
-  'a vote for a transfer looks at no log': (bug) => {
+  'a vote for a transfer target skips the log comparison': (bug) => {
     const story = new Story(bug, three);
     story.transfer('n1', 'n3');
     story.run(600, between('n1', 'n2'));
@@ -198,7 +208,7 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.pass(between('n2', 'n3'));
     return story;
   },
-  'the stamp of an earlier boot is believed': (bug) => {
+  'a freshness stamp from an earlier boot is accepted': (bug) => {
     const story = new Story(bug, three, { applyEntriesMax: 1 });
     story.run(200);
     const stamp = story.core('n1').state.progress[0]?.provenFreshness?.stamp ?? 0;
@@ -206,7 +216,7 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     story.run(2000);
     story.propose('n1', 'x');
     story.run(2000);
-    // The clock of its next run begins about where that of the last one ended.
+    // After the restart, the clock of n2 starts at about the time where it stopped in the previous boot.
     story.setClock('n2', { byMs: stamp + 20 - story.timeOf(story.replica('n2')) });
     story.start('n2');
     const target = story.replica('n2');
@@ -218,7 +228,7 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     }
     return story;
   },
-  'a stamp is proven by a round sent before it': (bug) => {
+  'a freshness stamp is confirmed by a round sent before it': (bug) => {
     const story = new Story(bug, ['n1', 'n2', 'n3', 'n4', 'n5']);
     story.transfer('n1', 'n3');
     story.pass(link('n1', 'n3', 'TimeoutNow'));
@@ -231,20 +241,20 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
     }
     return story;
   },
-  'a stamp outlives a clock that went back': (bug) => {
+  'a freshness stamp stays valid after the clock steps back': (bug) => {
     const story = new Story(bug, three);
     story.pause('n2');
     story.run(300);
     story.propose('n1', 'x');
     story.run(1000);
-    // To a moment before it was stopped.
+    // Step the clock back to just before the pause.
     const sinceStopped = story.timeOf(story.replica('n2')) - story.core('n2').state.now;
     story.setClock('n2', { byMs: -sinceStopped - 1 });
     story.resume('n2');
     story.pass(link('n1', 'n2', 'Heartbeat'));
     return story;
   },
-  'what is not applied counts as fresh': (bug) => {
+  'unapplied entries count as fresh': (bug) => {
     const story = new Story(bug, three);
     story.replica('n2').appliesAtOnce = false;
     story.propose('n1', 'x');
@@ -253,15 +263,15 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
   },
 };
 
-describe('the oracle of reads', () => {
-  test.each(Object.keys(stories) as PlantedBug[])('sees that %s', (bug) => {
+describe("ReadOracle and the core's invariant checks", () => {
+  test.each(Object.keys(stories) as PlantedBug[])('detect the bug where %s', (bug) => {
     expect(() => stories[bug](bug)).toThrow(
       /was committed before|is committed|misses|has another entry|what is proven is applied/,
     );
   });
 
   test.each(Object.keys(stories) as PlantedBug[])(
-    'finds nothing wrong where nothing is planted: %s',
+    'report nothing when the bug is not injected: %s',
     (bug) => {
       expect(() => stories[bug](null)).not.toThrow();
     },

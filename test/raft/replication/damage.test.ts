@@ -10,7 +10,7 @@ const kinds = (cluster: Cluster, id: string): string[] => cluster.replica(id).ev
 const missingOf = (cluster: Cluster, id: string): MissingEntries | undefined =>
   cluster.core(id).state.hardState.missing;
 
-/** Entries 3 .. 8 on all three, committed; nobody leads any more, and the next term can be campaigned for. */
+/** Returns a cluster of three with leader n1, in which every replica has entries 1 to 8 committed. */
 function threeWithEntries(): Cluster {
   const cluster = led();
   for (let count = 0; count < 6; count += 1) cluster.propose('n1', `${count}`);
@@ -35,9 +35,10 @@ function asks(cluster: Cluster, id: string, lastLogIndex: number, lastLogTerm: n
   return said.flatMap((message) => (message.kind === 'VoteResponse' ? [message.granted] : []));
 }
 
-describe('what is missing', () => {
+describe('the record of missing entries', () => {
   test.each([
-    //  by the hard state         found end            in term   missing
+    // `known` is from the hard state, `end` is the log end found by recovery, and `missing` is the expected
+    // result.
     { known: null, end: undefined, term: 5, missing: null },
     { known: null, end: { index: 7, term: 3 }, term: 5, missing: { index: 7, term: 3 } },
     { known: null, end: null, term: 5, missing: { index: null, term: 5 } },
@@ -52,7 +53,7 @@ describe('what is missing', () => {
     },
     { known: { index: null, term: 3 }, end: { index: 4, term: 4 }, term: 5, missing: { index: 4, term: 4 } },
     { known: { index: 7, term: 3 }, end: null, term: 5, missing: { index: null, term: 5 } },
-  ])('is whatever reaches further: $known and $end make $missing', ({ known, end, term, missing }) => {
+  ])('keeps the later position: $known and $end give $missing', ({ known, end, term, missing }) => {
     const hardState = { term, votedFor: null, ...(known === null ? {} : { missing: known }) };
     expect(missingAtStart(hardState, end === undefined ? null : { holes: [], end })).toEqual(missing);
   });
@@ -65,14 +66,15 @@ describe('what is missing', () => {
     { missing: { index: 7, term: 3 }, index: 99, term: 2, past: false },
     { missing: { index: null, term: 3 }, index: 99, term: 3, past: false },
     { missing: { index: null, term: 3 }, index: 1, term: 4, past: true },
-  ])('$missing is passed by $index/$term: $past', ({ missing, index, term, past }) => {
+  ])('$missing is covered by a log that ends at $index/$term: $past', ({ missing, index, term, past }) => {
     expect(isPastMissing(missing, { index, term })).toBe(past);
   });
 });
 
 /**
- * n2 alone acknowledged 12 entries: the disk of the leader, n1, is slow, and that of n3 full. It lost those from 6 on,
- * and is whole again by what it heard of the commit index; no append has reached it.
+ * Returns a cluster in which only n2 acknowledged entries up to 12, because the disk of leader n1 is slow and
+ * that of n3 is full. n2 then lost its entries from 6 on. It cleared its record of missing entries based on
+ * the leader's commit index alone, and has received no AppendEntries since.
  */
 function healedByWordAlone(): { cluster: Cluster; told: string[] } {
   const cluster = led({ messageBytesMax: 40 });
@@ -95,17 +97,17 @@ function healedByWordAlone(): { cluster: Cluster; told: string[] } {
   return { cluster, told };
 }
 
-describe('a replica that was healed', () => {
-  test('goes on to tell its leader that it knows of what it lacks, and is not told that its directory went back', () => {
+describe('a damaged replica that cleared its record of missing entries', () => {
+  test('keeps reporting the loss to its leader, and does not receive boot-went-back', () => {
     const { cluster, told } = healedByWordAlone();
     cluster.run(300);
     expect(cluster.core('n2').state.durable.index).toBe(12);
     expect(told).toEqual([]);
   });
 
-  test('may be started again before it holds what it had acknowledged', () => {
+  test('can restart before it has regained the entries that it had acknowledged', () => {
     const { cluster, told } = healedByWordAlone();
-    // The leader compares the logs, and no entry gets through.
+    // The leader's probes reach n2, but the missing entries do not.
     cluster.run(300, ({ message, to }) => {
       return to.id !== 'n2' || message.kind !== 'AppendEntries' || message.prevLogIndex > 5;
     });
@@ -118,19 +120,19 @@ describe('a replica that was healed', () => {
 });
 
 describe('a replica whose disk lost entries', () => {
-  test('votes by the log that it promised', () => {
+  test('votes as if it still had the entries that it acknowledged', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 4, 6);
     cluster.start('n2');
     expect(missingOf(cluster, 'n2')).toEqual({ index: 8, term: 2 });
     cluster.now += 10_000;
-    // Its log ends at entry 3, and it had acknowledged entry 8.
+    // The log of n2 now ends at entry 3, but n2 had acknowledged entry 8.
     expect(asks(cluster, 'n2', 7, 2)).toEqual([false]);
     expect(asks(cluster, 'n2', 8, 2)).toEqual([true]);
   });
 
-  test('with a lost end votes for a log of a later term only', () => {
+  test('votes only for a log from a later term if the end of its own log is unknown', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 7, 8, true);
@@ -141,7 +143,7 @@ describe('a replica whose disk lost entries', () => {
     expect(asks(cluster, 'n2', 3, 3)).toEqual([true]);
   });
 
-  test('leads nobody, however long it hears of no leader, and whoever asks it to', () => {
+  test('never campaigns, neither after an election timeout nor on a TimeoutNow', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 4, 6);
@@ -166,13 +168,13 @@ describe('a replica whose disk lost entries', () => {
     });
   });
 
-  test('remembers that something is missing over crashes, though the hole itself is written over', () => {
+  test('remembers the loss across restarts, even after the hole is overwritten', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 4, 6);
     cluster.start('n2');
     cluster.abandonRepair('n2');
-    // The leader's entry 4 takes the place of the hole, and of what stood behind it.
+    // Simulate the leader's entry 4 overwriting the hole and the entries after it.
     cluster.run(30, ({ message }) => message.kind !== 'AppendEntries' || message.entries.length === 0);
     cluster.replica('n2').disk.damage = null;
     cluster.crash('n2');
@@ -183,7 +185,7 @@ describe('a replica whose disk lost entries', () => {
     expect(cluster.replica('n2').disk.hardState).not.toHaveProperty('missing');
   });
 
-  test('takes no entries while peers are asked for those in the middle, and answers heartbeats', () => {
+  test('accepts no entries while it repairs a hole from its peers, but responds to heartbeats', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 4, 6);
@@ -206,7 +208,7 @@ describe('a replica whose disk lost entries', () => {
     ]);
   });
 
-  test('and the two others, each with another hole, give back to each other what they lost, and elect', () => {
+  test('repairs its log from peers that have different holes, after which a leader is elected', () => {
     const cluster = threeWithEntries();
     for (const [position, id] of ['n1', 'n2', 'n3'].entries()) {
       cluster.crash(id);
@@ -224,7 +226,7 @@ describe('a replica whose disk lost entries', () => {
       expect(applied.map(({ index }) => index).slice(0, 8)).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
   });
 
-  test('takes the log of the leader where nobody can give back what is missing', () => {
+  test('is repaired by normal replication if no peer can supply the missing entries', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 4, 6);
@@ -235,7 +237,7 @@ describe('a replica whose disk lost entries', () => {
     expect(missingOf(cluster, 'n2')).toBeUndefined();
   });
 
-  test('with a lost end is whole once it holds what the leader has committed, in the same term', () => {
+  test('recovers from a lost tail, within the same term, once it has all that the leader committed', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 7, 8, true);
@@ -245,13 +247,13 @@ describe('a replica whose disk lost entries', () => {
     expect(missingOf(cluster, 'n2')).toBeUndefined();
     expect(cluster.replica('n2').reads).toEqual([]);
     expect(kinds(cluster, 'n2')).toContain('log-whole');
-    // It may lead again.
+    // n2 can be elected again.
     cluster.crash('n1');
     cluster.elect('n2');
     expect(cluster.core('n2').state.role).toBe('leader');
   });
 
-  test('with a lost end is not whole by an answer alone: the entries have to be durable', () => {
+  test('recovers from a lost tail only once the replacement entries are durable', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 7, 8, true);
@@ -264,7 +266,7 @@ describe('a replica whose disk lost entries', () => {
     expect(missingOf(cluster, 'n2')).toEqual({ index: 8, term: 2 });
     cluster.persist('n2');
     expect(missingOf(cluster, 'n2')).toBeUndefined();
-    // That nothing is missing any more is not durable yet: after a crash it is found out anew.
+    // The cleared record is not durable yet, so after a crash the replica has to clear it again.
     cluster.crash('n2');
     cluster.start('n2');
     expect(disk.hardState.missing).toEqual({ index: 8, term: 2 });
@@ -272,7 +274,7 @@ describe('a replica whose disk lost entries', () => {
     expect(disk.hardState).not.toHaveProperty('missing');
   });
 
-  test('is not told that its boot went back: it knows', () => {
+  test('does not receive boot-went-back, because it reports the loss itself', () => {
     const cluster = threeWithEntries();
     const told: string[] = [];
     cluster.onSend = (_replica, { message }) => {
@@ -283,7 +285,7 @@ describe('a replica whose disk lost entries', () => {
     cluster.start('n2');
     cluster.run(500);
     expect(told).toEqual([]);
-    // Without a word of it, the same disk is one that was set back.
+    // If the replica does not report the loss, the same disk looks as if it was rolled back.
     cluster.crash('n2');
     cluster.damage('n2', 4, 8, true);
     cluster.replica('n2').disk.damage = null;
@@ -292,7 +294,7 @@ describe('a replica whose disk lost entries', () => {
     expect(told).toContain('boot-went-back');
   });
 
-  test('notices that its leader is gone', () => {
+  test('clears its known leader after an election timeout without contact', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 4, 6);
@@ -306,14 +308,15 @@ describe('a replica whose disk lost entries', () => {
     expect(cluster.core('n2').deadline).toBeNull();
   });
 
-  test('with a lost end, and then a hole, forgets neither before the hole is filled', () => {
+  test('with both a lost tail and a hole keeps its record of the loss until the hole is resolved', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 8, 8, true);
     cluster.start('n2');
     cluster.network = [];
     cluster.crash('n2');
-    // The hole lies behind all that the leader will say is committed: the answer alone would make it whole.
+    // The hole is above the commit index that the leader will report, so that report alone would clear the
+    // record.
     cluster.crash('n3');
     cluster
       .replica('n2')
@@ -325,7 +328,7 @@ describe('a replica whose disk lost entries', () => {
     expect(cluster.core('n2').state.repairing).toBe(true);
     expect(missingOf(cluster, 'n2')).toEqual({ index: null, term: 2 });
     cluster.abandonRepair('n2');
-    // What stands behind the hole is cut off on the disk too before anything is forgotten.
+    // The entries after the hole are truncated on disk before the record is cleared.
     expect(cluster.replica('n2').disk.damage).toBeNull();
     cluster.run(500);
     expect(missingOf(cluster, 'n2')).toBeUndefined();

@@ -8,7 +8,7 @@ const commitOf = (cluster: Cluster, id: string): number => cluster.core(id).stat
 const ids = (cluster: Cluster): string[] => cluster.leaders.map(({ id }) => id);
 
 describe('a follower whose disk is nearly full', () => {
-  test('takes no entries, and is sent none, until it has space', () => {
+  test('accepts no entries, and is sent none, until it has space', () => {
     const cluster = led();
     cluster.diskSpace('n3', 0);
     cluster.run(200);
@@ -29,7 +29,7 @@ describe('a follower whose disk is nearly full', () => {
     expect(lastOf(cluster, 'n3')).toBe(before + 5);
   });
 
-  test('counts what comes before its leader knows, drops it, and acknowledges what it holds', () => {
+  test('drops and counts the entries sent before its leader knows, and acknowledges only what it has', () => {
     const cluster = led();
     cluster.diskSpace('n3', 0);
     const before = lastOf(cluster, 'n3');
@@ -42,7 +42,7 @@ describe('a follower whose disk is nearly full', () => {
     );
   });
 
-  test('cuts nothing for entries that it does not take', () => {
+  test('does not truncate its log for entries that it cannot accept', () => {
     const cluster = led({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
     cluster.propose('n1', 'lost');
     cluster.run(5, without('n2', 'n3', 'n4'));
@@ -58,7 +58,7 @@ describe('a follower whose disk is nearly full', () => {
     expect(cluster.core('n5').termAt(left)).not.toBe(term);
   });
 
-  test('takes no snapshot, and is sent none, until it has space', () => {
+  test('receives no snapshot until it has space', () => {
     const cluster = led();
     cluster.diskSpace('n3', 0);
     cluster.run(200);
@@ -75,7 +75,7 @@ describe('a follower whose disk is nearly full', () => {
     expect(lastOf(cluster, 'n3')).toBe(lastOf(cluster, 'n1'));
   });
 
-  test('votes, and campaigns only after everybody else could have', () => {
+  test('still votes, but campaigns only after healthy voters have had time to', () => {
     const cluster = led();
     for (const id of ['n2', 'n3']) cluster.diskSpace(id, 0);
     cluster.run(200);
@@ -87,14 +87,15 @@ describe('a follower whose disk is nearly full', () => {
     expect(ids(cluster)).toHaveLength(1);
   });
 
-  test('does not take over', () => {
+  test('does not accept a leadership transfer', () => {
     const cluster = led();
     cluster.diskSpace('n2', 0);
     cluster.transfer('n1', 'n2');
     cluster.run(200);
     expect(ids(cluster)).toEqual(['n1']);
     expect(cluster.core('n2').state.drops['not-fit-to-lead']).toBeGreaterThan(0);
-    // Once its leader knows, it is not tried: a hand-over in vain costs proposals meanwhile, and the lease for good.
+    // Once the leader knows, it refuses the transfer itself. A failed transfer would block proposals while it
+    // lasts, and forfeit the lease for the rest of the term.
     cluster.run(2_000);
     expect(cluster.transfer('n1', 'n2')).toMatchObject({ accepted: false, reason: 'nobody-fit' });
     expect(cluster.transfer('n1', 'n3')).toMatchObject({ accepted: true });
@@ -102,7 +103,7 @@ describe('a follower whose disk is nearly full', () => {
 });
 
 describe('a leader whose disk is nearly full', () => {
-  test('hands over to one that has room, takes nothing meanwhile, and follows', () => {
+  test('refuses proposals, transfers leadership to a voter with space, and becomes a follower', () => {
     const cluster = led();
     cluster.diskSpace('n1', 0);
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: false, bound: 'disk-nearly-full' });
@@ -114,7 +115,7 @@ describe('a leader whose disk is nearly full', () => {
     expect([commitOf(cluster, 'n3'), lastOf(cluster, 'n1')]).toEqual([lastOf(cluster, 'n2'), before]);
   });
 
-  test('leads on, and says so once, where the others with room are no quorum', () => {
+  test('stays leader, and emits no-transfer-target once, if the voters with space are not a quorum', () => {
     const cluster = led();
     cluster.diskSpace('n3', 0);
     cluster.run(200);
@@ -132,7 +133,7 @@ describe('a leader whose disk is nearly full', () => {
     expect(ids(cluster)).toEqual(['n2']);
   });
 
-  test('leads on where one of those with room is gone, since the others could commit nothing', () => {
+  test('stays leader while a voter with space is down, because the rest could not commit', () => {
     const cluster = led();
     cluster.crash('n3');
     cluster.run(2_000);
@@ -144,7 +145,7 @@ describe('a leader whose disk is nearly full', () => {
     expect(ids(cluster)).not.toEqual(['n1']);
   });
 
-  test('says that nobody is fit only once the others could have answered', () => {
+  test('does not emit no-transfer-target before the followers have had time to respond', () => {
     const cluster = led();
     cluster.diskSpace('n3', 1_000);
     cluster.run(200);
@@ -156,7 +157,7 @@ describe('a leader whose disk is nearly full', () => {
     expect(cluster.replica('n3').events.filter(({ kind }) => kind === 'no-transfer-target')).toEqual([]);
   });
 
-  test('and is the only voter refuses proposals, answers reads, and goes on with space', () => {
+  test('as a sole voter refuses proposals but grants reads, and resumes once it has space', () => {
     const cluster = led({}, ['n1']);
     const before = lastOf(cluster, 'n1');
     cluster.diskSpace('n1', 0);
@@ -172,8 +173,8 @@ describe('a leader whose disk is nearly full', () => {
   });
 });
 
-describe('a leader without a quorum that has room', () => {
-  test('refuses proposals, and takes them again when one has', () => {
+describe('a leader whose voters with free disk space are not a quorum', () => {
+  test('refuses proposals until a follower has space again', () => {
     const cluster = led();
     for (const id of ['n2', 'n3']) cluster.diskSpace(id, 0);
     cluster.run(200);
@@ -183,7 +184,7 @@ describe('a leader without a quorum that has room', () => {
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: true });
   });
 
-  test('refuses proposals where one that had room is gone', () => {
+  test('refuses proposals while the only follower with space is down', () => {
     const cluster = led();
     cluster.diskSpace('n2', 1_000);
     cluster.run(200);
@@ -197,7 +198,7 @@ describe('a leader without a quorum that has room', () => {
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: true });
   });
 
-  test('changes the membership by what the others can spare', () => {
+  test("can change the membership using the followers' spare bytes", () => {
     const cluster = led();
     for (const id of ['n2', 'n3']) cluster.diskSpace(id, 1_000);
     cluster.run(200);
@@ -214,7 +215,7 @@ describe('a leader without a quorum that has room', () => {
     ).toEqual(['n1', 'n2']);
   });
 
-  test('commits the first entry of its term by what the others can spare, and no more', () => {
+  test("commits its no-op using the followers' spare bytes, but accepts no commands", () => {
     const cluster = led();
     for (const id of ['n1', 'n2', 'n3']) cluster.diskSpace(id, 1_000);
     cluster.run(200);
@@ -228,7 +229,7 @@ describe('a leader without a quorum that has room', () => {
     expect(cluster.propose(leader, 'x')).toMatchObject({ accepted: false, bound: 'disk-nearly-full' });
   });
 
-  test('commits nothing where the others can spare nothing', () => {
+  test('commits nothing if the followers have too few spare bytes', () => {
     const cluster = led();
     for (const id of ['n1', 'n2', 'n3']) cluster.diskSpace(id, 10);
     cluster.run(200);

@@ -9,7 +9,9 @@ import { Single } from '../single.ts';
 
 const one = entryBytes(command(1, 1, 'x'));
 
-/** n1 leads term 2, entry 2 is its no-op, and n2 is in `replicate` with all of it. */
+/**
+ * Returns n1 as leader of term 2 with its no-op at index 2. Follower n2 is caught up and in `replicate` mode.
+ */
 function leading(options: Partial<RaftOptions> = {}): Single {
   const n1 = new Single({ options }).lead();
   n1.hear('n2', { kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex: 2, verifiedIndex: 2 });
@@ -26,11 +28,11 @@ function propose(n1: Single, count: number): void {
 
 function progressOf(n1: Single, id = 'n2') {
   const found = n1.state.progress.find(({ member }) => member.id === id);
-  if (found === undefined) throw new Error(`no progress of ${id}`);
+  if (found === undefined) throw new Error(`the leader has no progress for ${id}`);
   return found;
 }
 
-/** What was sent to n2 since the last call. */
+/** Returns the AppendEntries sent to n2 since the last call. */
 function appends(n1: Single): AppendEntries[] {
   const messages: Message[] = n1.sent
     .splice(0)
@@ -44,7 +46,7 @@ const ranges = (messages: AppendEntries[]): string[] =>
 
 const accept = (matchIndex: Index, verifiedIndex = matchIndex) =>
   ({ kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex, verifiedIndex }) as const;
-/** `prevLogIndex` is not held: the log ends at `lastIndex`. */
+/** Returns a rejection from a follower that lacks `prevLogIndex` because its log ends at `lastIndex`. */
 const refuse = (prevLogIndex: Index, lastIndex: Index) =>
   ({
     kind: 'AppendEntriesResponse',
@@ -65,8 +67,8 @@ const beat = (round: number, matchIndex: Index, verifiedIndex = matchIndex) =>
     stamp: 0,
   }) as const;
 
-describe('a window of appends', () => {
-  test('is filled without waiting, and moves on with each answer', () => {
+describe('the window of in-flight appends', () => {
+  test('fills without waiting for responses, and advances with each response', () => {
     const n1 = leading({ inflightMessagesMax: 2 });
     propose(n1, 4);
     expect(ranges(appends(n1))).toEqual(['3..3', '4..4']);
@@ -76,13 +78,13 @@ describe('a window of appends', () => {
     expect(progressOf(n1)).toMatchObject({ matchIndex: 6, nextIndex: 7, inflight: [], inflightBytes: 0 });
   });
 
-  test('is bounded in bytes', () => {
+  test('is limited in bytes', () => {
     const n1 = leading({ messageBytesMax: 2 * one, inflightBytesMax: 2 * one });
     propose(n1, 4);
     expect(ranges(appends(n1))).toEqual(['3..3', '4..4']);
   });
 
-  test('has messages of bounded size, of one entry at least', () => {
+  test('limits each message to messageBytesMax, but puts at least one entry in it', () => {
     const n1 = leading({ messageBytesMax: 2 * one });
     n1.core.propose(
       n1.now,
@@ -92,7 +94,7 @@ describe('a window of appends', () => {
     expect(ranges(appends(n1))).toEqual(['3..4', '5..5', '6..6', '7..7']);
   });
 
-  test('is left by what arrived, not by what only was durable elsewhere', () => {
+  test('keeps entries that the follower has received but not yet persisted', () => {
     const n1 = leading();
     propose(n1, 2);
     n1.hear('n2', accept(2, 4));
@@ -100,7 +102,7 @@ describe('a window of appends', () => {
     expect(progressOf(n1).matchIndex).toBe(2);
   });
 
-  test('stale answers neither lower what is known nor raise it', () => {
+  test('is not affected by stale or duplicate responses', () => {
     const n1 = leading();
     propose(n1, 3);
     n1.hear('n2', accept(5)).hear('n2', accept(3)).hear('n2', accept(5));
@@ -116,7 +118,7 @@ describe('a window of appends', () => {
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 5, nextIndex: 6 });
   });
 
-  test('an answer beyond the leader’s log is malformed', () => {
+  test("treats a response beyond the leader's log or last round as malformed", () => {
     const n1 = leading();
     n1.hear('n2', accept(7)).hear('n2', beat(1, 7)).hear('n2', beat(99, 2));
     expect(n1.state.drops).toEqual({ malformed: 3 });
@@ -124,8 +126,8 @@ describe('a window of appends', () => {
   });
 });
 
-describe('what was lost is sent again, without any timer of its own', () => {
-  test('a whole window lost is asked for after the answer to a later heartbeat', () => {
+describe('lost appends are resent without a retransmission timer', () => {
+  test('when a full window is lost, the next heartbeat response triggers an empty append and then a resend', () => {
     const n1 = leading({ inflightMessagesMax: 2 });
     propose(n1, 4);
     appends(n1);
@@ -139,7 +141,7 @@ describe('what was lost is sent again, without any timer of its own', () => {
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 6, nextIndex: 7 });
   });
 
-  test('a window that a slow link carries is asked for once a round, and sent once', () => {
+  test('on a slow link, the leader sends one empty append per heartbeat round and resends no entries', () => {
     const n1 = leading({ inflightMessagesMax: 2 });
     propose(n1, 4);
     appends(n1);
@@ -154,7 +156,7 @@ describe('what was lost is sent again, without any timer of its own', () => {
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 4 });
   });
 
-  test('an answer to a heartbeat sent before the append says nothing of it', () => {
+  test('a response to a heartbeat sent before the append triggers no resend', () => {
     const n1 = leading();
     const before = n1.state.lastRound;
     propose(n1, 1);
@@ -164,7 +166,7 @@ describe('what was lost is sent again, without any timer of its own', () => {
     expect(appends(n1)).toEqual([]);
   });
 
-  test('what arrived and only waits for the disk is not sent again', () => {
+  test('entries that the follower has received but not yet persisted are not resent', () => {
     const n1 = leading();
     propose(n1, 2);
     appends(n1);
@@ -176,7 +178,7 @@ describe('what was lost is sent again, without any timer of its own', () => {
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', inflightBytes: 2 * one });
   });
 
-  test('a lost probe goes out again after a later heartbeat is answered, not before, and without entries', () => {
+  test('a lost probe is resent, without entries, only after the response to a later heartbeat', () => {
     const n1 = new Single().lead();
     expect(progressOf(n1).probeRound).toBe(1);
     n1.hear('n2', beat(1, 0));
@@ -191,7 +193,7 @@ describe('what was lost is sent again, without any timer of its own', () => {
     expect(ranges(appends(n1))).toEqual(['2..2']);
   });
 
-  test('an append that overtook another is refused, and both come again', () => {
+  test('when an append overtakes an earlier one and is rejected, both are resent', () => {
     const n1 = leading();
     propose(n1, 3);
     appends(n1);
@@ -208,7 +210,7 @@ describe('what was lost is sent again, without any timer of its own', () => {
     expect(appends(n1)).toEqual([]);
   });
 
-  test('a follower that was stalled for long catches up by itself', () => {
+  test('a follower that was unreachable for a long time catches up', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { inflightMessagesMax: 4 } });
     cluster.elect('n1');
     const notToN3 = ({ to }: Envelope) => to.id !== 'n3';
@@ -222,8 +224,8 @@ describe('what was lost is sent again, without any timer of its own', () => {
   });
 });
 
-describe('a peer that started again', () => {
-  test('is probed anew, and its matchIndex starts again', () => {
+describe('a peer that restarted', () => {
+  test('is probed again, and its matchIndex is reset', () => {
     const n1 = leading();
     propose(n1, 2);
     n1.hear('n2', accept(4));
@@ -232,7 +234,7 @@ describe('a peer that started again', () => {
     expect(n1.state.commitIndex).toBe(2);
   });
 
-  test('is not believed what an earlier boot said', () => {
+  test('has its messages from an earlier boot dropped', () => {
     const n1 = leading();
     propose(n1, 1);
     n1.hear('n2', beat(1, 0), 2);
@@ -241,7 +243,7 @@ describe('a peer that started again', () => {
     expect(progressOf(n1).matchIndex).toBe(0);
   });
 
-  test('with an emptied disk is another server, and counts for nothing', () => {
+  test('with a wiped disk is a different server, whose acknowledgements are dropped', () => {
     const n1 = leading();
     propose(n1, 1);
     n1.persistAll();
@@ -256,13 +258,13 @@ describe('a peer that started again', () => {
     expect(n1.state.commitIndex).toBe(2);
   });
 
-  test('a learner gets what is committed, and commits nothing', () => {
+  test('a learner is sent only committed entries, and does not count towards commits', () => {
     const configuration = { ...votersOf('n1', 'n3'), learners: [memberOf('n2')] };
     const n1 = new Single({ configuration });
     n1.at(n1.core.deadline ?? 0);
     n1.hear('n3', { kind: 'PreVoteResponse', term: 2, granted: true }).persistAll();
     n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: true }).persistAll();
-    // Only compared: none of it is committed.
+    // Nothing is committed yet, so the learner receives only an empty probe.
     expect(ranges(appends(n1))).toEqual(['2..1']);
     n1.hear('n2', accept(1));
     expect(n1.state.commitIndex).toBe(0);
@@ -272,13 +274,13 @@ describe('a peer that started again', () => {
   });
 });
 
-describe('a peer behind the cache', () => {
+describe("a peer that needs entries that are not in the leader's cache", () => {
   const old = (count: number) =>
     logOf(
       votersOf('n1', 'n2', 'n3'),
       Array.from({ length: count }, () => 1),
     );
-  /** n1 leads term 2 with 9 old entries that are on disk only; n2 holds the first 4. */
+  /** Returns n1 as leader of term 2 with 9 old entries that are only on disk. Follower n2 has the first 4. */
   function behind(): Single {
     const n1 = new Single({ entries: old(9) }).lead();
     n1.hear('n2', {
@@ -292,7 +294,7 @@ describe('a peer behind the cache', () => {
     return n1;
   }
 
-  test('is compared without loading anything, and then loaded for', () => {
+  test('is probed without a disk read, and then sent entries loaded from disk', () => {
     const n1 = behind();
     expect(n1.loads).toEqual([]);
     expect(appends(n1)).toMatchObject([{ prevLogIndex: 4, prevLogTerm: 1, entries: [] }]);
@@ -312,11 +314,11 @@ describe('a peer behind the cache', () => {
 
   test.each([
     { name: 'failed', entries: null },
-    { name: 'gave nothing', entries: [] },
-    { name: 'gave entries of another term', entries: [command(5, 2)] },
-    { name: 'gave other entries', entries: [command(6, 1)] },
-    { name: 'left one out', entries: [command(5, 1), command(7, 1)] },
-  ])('is sent nothing from a load that $name, and the load is tried again later', ({ entries }) => {
+    { name: 'returned no entries', entries: [] },
+    { name: 'returned entries of another term', entries: [command(5, 2)] },
+    { name: 'returned the wrong range', entries: [command(6, 1)] },
+    { name: 'skipped an entry', entries: [command(5, 1), command(7, 1)] },
+  ])('is sent nothing from a load that $name, and the load is retried later', ({ entries }) => {
     const n1 = behind();
     n1.hear('n2', accept(4));
     appends(n1);
@@ -330,7 +332,7 @@ describe('a peer behind the cache', () => {
     expect(n1.loads).toMatchObject([{ from: 5 }]);
   });
 
-  test('is sent nothing from a load that was asked for by an earlier leader, or twice', () => {
+  test('is sent nothing from a load that belongs to another boot, or that completes after the leader stepped down', () => {
     const n1 = behind();
     n1.hear('n2', accept(4));
     const [load] = n1.loads;

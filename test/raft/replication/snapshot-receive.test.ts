@@ -9,7 +9,7 @@ import { Single } from '../single.ts';
 const voters = votersOf('n1', 'n2', 'n3');
 const grown = { ...votersOf('n1', 'n2', 'n3', 'n4'), id: '15.2' };
 
-/** 30 bytes. */
+/** Returns the metadata of a 30-byte snapshot. */
 function meta(index: Index, term: Term, change: Partial<SnapshotMeta> = {}): SnapshotMeta {
   return { index, term, configuration: voters, size: 30, digest: `${index}/${term}`, ...change };
 }
@@ -23,27 +23,27 @@ function question(term: Term, snapshot: SnapshotMeta): InstallSnapshot {
   return chunk(term, snapshot, snapshot.size, 0);
 }
 
-/** A follower with these terms in its log, whose writes do not become durable by themselves. */
+/** Returns a follower with these terms in its log. Its writes stay pending until the test completes them. */
 function follower(...terms: Term[]): Single {
   const n1 = new Single({ entries: logOf(voters, terms) });
   n1.said();
   return n1;
 }
 
-/** The oldest chunk handed over is written. */
+/** Completes the write of the oldest chunk that the core submitted to the storage. */
 function written(n1: Single): Single {
   const next = n1.chunks.shift();
-  if (next === undefined) throw new Error('no chunk was handed over');
+  if (next === undefined) throw new Error('no chunk was submitted to the storage');
   n1.core.snapshotWritten(n1.now, next.transferId, next.offset + next.data.length);
   n1.drain();
   return n1;
 }
 
-/** It gets the whole from n2, the leader of `term`, and its storage has made it durable. */
+/** Delivers the complete snapshot from n2, the leader of `term`, and reports it to the core as stored. */
 function receive(n1: Single, term: Term, snapshot: SnapshotMeta): Single {
   for (let offset = 0; offset < snapshot.size; offset += 10) n1.hear('n2', chunk(term, snapshot, offset));
   const { transferId } = n1.state.receiving ?? {};
-  if (transferId === undefined) throw new Error('nothing is received');
+  if (transferId === undefined) throw new Error('no snapshot is being received');
   while (n1.chunks.length > 0) written(n1);
   n1.core.snapshotStored(n1.now, transferId);
   return n1.drain();
@@ -53,8 +53,8 @@ const offsets = (messages: Message[]): number[] =>
   messages.flatMap((message) => (message.kind === 'InstallSnapshotResponse' ? [message.offset] : []));
 const handed = (n1: Single): number[] => n1.chunks.map(({ offset }) => offset);
 
-describe('chunks', () => {
-  test('go to the storage one at a time, and are acknowledged once written', () => {
+describe('snapshot chunks on a follower', () => {
+  test('are submitted to the storage one at a time, and acknowledged once written', () => {
     const n1 = follower(1, 1);
     for (const offset of [0, 10, 20]) n1.hear('n2', chunk(2, meta(20, 2), offset));
     expect(handed(n1)).toEqual([0]);
@@ -70,7 +70,7 @@ describe('chunks', () => {
     expect(n1.chunks).toEqual([]);
   });
 
-  test('may come in any order', () => {
+  test('can arrive in any order', () => {
     const n1 = follower(1, 1);
     for (const offset of [20, 10, 0]) n1.hear('n2', chunk(2, meta(20, 2), offset));
     const bytes: number[] = [];
@@ -82,7 +82,7 @@ describe('chunks', () => {
     expect(n1.state.receiving?.complete).toBe(true);
   });
 
-  test('that come twice are answered once they are written, and handed over once', () => {
+  test('that arrive twice are submitted once, and acknowledged only after they are written', () => {
     const n1 = follower(1, 1);
     const first = chunk(2, meta(20, 2), 0);
     n1.hear('n2', first).hear('n2', first);
@@ -93,14 +93,14 @@ describe('chunks', () => {
     expect(n1.chunks).toEqual([]);
   });
 
-  test('cut otherwise than before bring only what is new', () => {
+  test('that overlap written data contribute only their new bytes', () => {
     const n1 = follower(1, 1);
     written(n1.hear('n2', chunk(2, meta(20, 2), 0)));
     n1.hear('n2', chunk(2, meta(20, 2), 5, 15));
     expect(n1.chunks.map(({ offset, data }) => [offset, data[0], data.length])).toEqual([[10, 10, 10]]);
   });
 
-  test('beyond a gap are answered with where it is', () => {
+  test('that arrive after a gap are answered with the offset of the gap', () => {
     const n1 = follower(1, 1);
     written(n1.hear('n2', chunk(2, meta(20, 2), 0)));
     n1.said();
@@ -109,17 +109,17 @@ describe('chunks', () => {
     expect(n1.chunks).toEqual([]);
   });
 
-  test('wait in memory, but no more of them than may be under way', () => {
+  test('are buffered in memory, up to snapshotChunksInflightMax', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1]), options: { snapshotChunksInflightMax: 2 } });
     const large = meta(20, 2, { size: 100 });
     for (const offset of [10, 20, 30]) n1.hear('n2', chunk(2, large, offset));
     expect(n1.state.receiving?.waiting.map(({ offset }) => offset)).toEqual([10, 20]);
-    // The one that is next always has room.
+    // The next chunk in order is accepted even when the buffer is full.
     n1.hear('n2', chunk(2, large, 0));
     expect(handed(n1)).toEqual([0]);
   });
 
-  test('a question is answered, and begins a transfer where there is none', () => {
+  test('without data query the offset, and start a transfer if there is none', () => {
     const n1 = follower(1, 1);
     n1.hear('n2', question(2, meta(20, 2)));
     expect(offsets(n1.said())).toEqual([0]);
@@ -129,7 +129,7 @@ describe('chunks', () => {
     expect(offsets(n1.said())).toEqual([10]);
   });
 
-  test('an empty snapshot is brought by the question', () => {
+  test('without data are enough to install an empty snapshot', () => {
     const n1 = follower(1, 1);
     const empty = meta(20, 2, { size: 0 });
     n1.hear('n2', question(2, empty)).hear('n2', question(2, empty));
@@ -140,7 +140,7 @@ describe('chunks', () => {
     expect(n1.state.log.floorIndex).toBe(20);
   });
 
-  test('count as hearing the leader', () => {
+  test('count as contact with the leader', () => {
     const n1 = follower(1, 1);
     n1.at(400);
     n1.hear('n2', chunk(2, meta(20, 2), 0));
@@ -148,7 +148,7 @@ describe('chunks', () => {
     expect(n1.core.deadline).toBeGreaterThanOrEqual(900);
   });
 
-  test('a candidate of the same term follows', () => {
+  test('turn a candidate of the same term into a follower', () => {
     const n1 = follower(1, 1);
     n1.at(n1.core.deadline ?? 0);
     n1.hear('n2', { kind: 'PreVoteResponse', term: 2, granted: true });
@@ -158,7 +158,7 @@ describe('chunks', () => {
     expect(handed(n1)).toEqual([0]);
   });
 
-  test('of an older term are refused with the present one, and change nothing', () => {
+  test('with a stale term are refused with the current term and change nothing', () => {
     const n1 = follower(1, 3);
     n1.hear('n2', chunk(2, meta(20, 2), 0));
     expect(n1.said()).toEqual([
@@ -169,13 +169,13 @@ describe('chunks', () => {
   });
 
   test.each<[string, InstallSnapshot]>([
-    ['from a later term than its leader', chunk(2, meta(20, 3), 0)],
-    ['beyond the end', chunk(2, meta(20, 2), 21)],
-    ['without bytes in the middle', chunk(2, meta(20, 2), 10, 0)],
-    ['before the beginning', { ...chunk(2, meta(20, 2), 0), offset: -1 }],
-    ['of entry 0', chunk(2, meta(0, 0), 0)],
-    ['of entry 0 with a term', chunk(2, meta(0, 1), 0)],
-    ['of a size that is no number', chunk(2, meta(20, 2, { size: Number.NaN }), 0)],
+    ["of a snapshot whose term is higher than the leader's", chunk(2, meta(20, 3), 0)],
+    ['that extend beyond the end of the snapshot', chunk(2, meta(20, 2), 21)],
+    ['without data at an offset before the end', chunk(2, meta(20, 2), 10, 0)],
+    ['with a negative offset', { ...chunk(2, meta(20, 2), 0), offset: -1 }],
+    ['of a snapshot at index 0', chunk(2, meta(0, 0), 0)],
+    ['of a snapshot at index 0 with a term', chunk(2, meta(0, 1), 0)],
+    ['of a snapshot whose size is NaN', chunk(2, meta(20, 2, { size: Number.NaN }), 0)],
   ])('%s are malformed', (_what, message) => {
     const n1 = follower(1, 1);
     n1.hear('n2', message);
@@ -185,7 +185,7 @@ describe('chunks', () => {
   });
 });
 
-describe('a transfer that broke off', () => {
+describe('an interrupted snapshot transfer', () => {
   const broken = (): Single => {
     const n1 = follower(1, 1);
     written(n1.hear('n2', chunk(2, meta(20, 2), 0)));
@@ -194,7 +194,7 @@ describe('a transfer that broke off', () => {
     return n1;
   };
 
-  test('goes on under a new leader that holds the same snapshot', () => {
+  test('resumes under a new leader that has the same snapshot', () => {
     const n1 = broken();
     n1.hear('n3', question(3, meta(20, 2)));
     expect(offsets(n1.said())).toEqual([10]);
@@ -202,16 +202,16 @@ describe('a transfer that broke off', () => {
     expect(handed(n1)).toEqual([10]);
     written(n1);
     expect(n1.sent.map(({ to }) => to.id)).toEqual(['n3']);
-    // What came before the gap closed is used too.
+    // The chunk that arrived before the gap was filled is used too.
     expect(handed(n1)).toEqual([20]);
     expect(n1.abandoned).toEqual([]);
   });
 
   test.each<[string, SnapshotMeta]>([
-    ['a later one', meta(21, 2)],
-    ['an older one, as that is all it has', meta(19, 2)],
-    ['one of the same entries with other bytes', meta(20, 2, { digest: 'other' })],
-  ])('ends when a new leader sends %s', (_what, snapshot) => {
+    ['a later snapshot', meta(21, 2)],
+    ['an older snapshot, which is the only one it has', meta(19, 2)],
+    ['a snapshot of the same index with a different digest', meta(20, 2, { digest: 'other' })],
+  ])('is abandoned when a new leader sends %s', (_what, snapshot) => {
     const n1 = broken();
     const old = n1.state.receiving?.transferId;
     n1.hear('n3', chunk(3, snapshot, 0));
@@ -220,7 +220,7 @@ describe('a transfer that broke off', () => {
     expect(n1.chunks[0]?.transferId).not.toEqual(old);
   });
 
-  test('does not end for an older one of the same leader, which only comes late', () => {
+  test('is not abandoned for a delayed chunk of an older snapshot from the same leader', () => {
     const n1 = broken();
     n1.hear('n2', chunk(2, meta(19, 2), 0));
     expect(n1.abandoned).toEqual([]);
@@ -230,7 +230,7 @@ describe('a transfer that broke off', () => {
     expect(n1.abandoned.length).toBe(1);
   });
 
-  test('is left to end once its last byte was handed over', () => {
+  test('is allowed to finish once its last byte has been submitted to the storage', () => {
     const n1 = follower(1, 1);
     for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(2, meta(20, 2), offset)));
     n1.said();
@@ -244,7 +244,7 @@ describe('a transfer that broke off', () => {
     expect(n1.chunks.map(({ snapshot }) => snapshot.index)).toEqual([25]);
   });
 
-  test('is given up when the log gets as far by itself', () => {
+  test('is abandoned when normal replication commits up to the snapshot index', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1]) });
     const snapshot = meta(3, 1);
     written(n1.hear('n2', chunk(1, snapshot, 0)));
@@ -264,11 +264,11 @@ describe('a transfer that broke off', () => {
     expect(n1.state.receiving).toBe(null);
   });
 
-  test('begins anew when what came was not what it was said to be', () => {
+  test('starts again when the received snapshot fails verification', () => {
     const n1 = follower(1, 1);
     for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(2, meta(20, 2), offset)));
     const { transferId } = n1.state.receiving ?? {};
-    if (transferId === undefined) throw new Error('nothing is received');
+    if (transferId === undefined) throw new Error('no snapshot is being received');
     n1.core.snapshotFailed(0, transferId);
     n1.drain().said();
     n1.hear('n2', question(2, meta(20, 2)));
@@ -279,7 +279,7 @@ describe('a transfer that broke off', () => {
     expect(n1.chunks[0]?.transferId).not.toEqual(transferId);
   });
 
-  test('tells nothing to a leader that did not ask', () => {
+  test('is not acknowledged to a new leader that has sent no chunk', () => {
     const n1 = follower(1, 1);
     n1.hear('n2', chunk(2, meta(20, 2), 0));
     n1.hear('n3', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 0, freshness: null });
@@ -289,7 +289,7 @@ describe('a transfer that broke off', () => {
 });
 
 describe('an installed snapshot', () => {
-  test('replaces a log that ends before it', () => {
+  test('replaces a log that ends before the snapshot index', () => {
     const n1 = receive(follower(1, 1, 1), 2, meta(20, 2, { configuration: grown }));
     expect(n1.state).toMatchObject({
       log: {
@@ -323,13 +323,13 @@ describe('an installed snapshot', () => {
     });
   });
 
-  test('replaces a log that holds another entry there, with all that follows', () => {
+  test('replaces the entire log if the log has a conflicting entry at the snapshot index', () => {
     const n1 = receive(follower(1, 1, 2, 2, 2), 3, meta(4, 3));
     expect(n1.state.log).toMatchObject({ floorIndex: 4, floorTerm: 3, lastIndex: 4 });
     expect(n1.events).toContainEqual({ kind: 'log-truncated', term: 3, from: 4 });
   });
 
-  test('leaves what follows it in a log that holds its last entry', () => {
+  test("keeps the later entries if the log contains the snapshot's last entry", () => {
     const n1 = receive(follower(1, 1, 2, 2, 2), 3, meta(4, 2));
     expect(n1.state.log).toMatchObject({
       floorIndex: 4,
@@ -342,19 +342,19 @@ describe('an installed snapshot', () => {
     expect(n1.restores.length).toBe(1);
   });
 
-  test('is acknowledged by what is derived from it, once the term is durable', () => {
+  test('is acknowledged with an AppendEntriesResponse once the term is durable', () => {
     const n1 = receive(follower(1, 1, 1), 2, meta(20, 2));
     expect(n1.said().filter(({ kind }) => kind !== 'InstallSnapshotResponse')).toEqual([]);
     const [term] = n1.writes;
-    if (term === undefined) throw new Error('the term is not written');
+    if (term === undefined) throw new Error('the term was not written');
     n1.persist(term);
-    // Not even the floor is on the disk; the snapshot is.
+    // The stored snapshot is enough for the acknowledgement, although the new floor is not on disk yet.
     expect(n1.said()).toEqual([
       { kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex: 20, verifiedIndex: 20 },
     ]);
   });
 
-  test('does not count for entries whose write was under way when it replaced them', () => {
+  test('keeps a pending write of the replaced entries from advancing the durable index', () => {
     const n1 = follower(1, 1);
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -384,14 +384,14 @@ describe('an installed snapshot', () => {
     expect(n1.state.durable.index).toBe(6);
   });
 
-  test('makes a member of a replica that its log did not list', () => {
+  test('makes the replica a voter even if its old log did not list it', () => {
     const n1 = new Single({ configuration: votersOf('n2', 'n3') });
     expect(n1.core.deadline).toBe(null);
     receive(n1, 2, meta(20, 2));
     expect(n1.core.deadline).not.toBe(null);
   });
 
-  test('that does not list it is no removal: a leader sends it to members only', () => {
+  test('that does not list the replica is not a removal, because leaders send snapshots only to members', () => {
     const n1 = follower(1, 1);
     n1.hear('n2', {
       kind: 'AppendEntries',
@@ -406,7 +406,7 @@ describe('an installed snapshot', () => {
     expect(n1.state).toMatchObject({ removed: false, commitIndex: 20 });
   });
 
-  test('ends a campaign that was begun with another log', () => {
+  test('ends a campaign that was started with the old log', () => {
     const n1 = follower(1, 1);
     for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(2, meta(20, 2), offset)));
     n1.at((n1.core.deadline ?? 0) + 1);
@@ -417,8 +417,8 @@ describe('an installed snapshot', () => {
   });
 });
 
-describe('a snapshot behind the log', () => {
-  /** All four are committed; the last write is not durable. */
+describe("a snapshot that the follower's log already covers", () => {
+  /** Returns a follower with four committed entries, the last of which is not yet durable. */
   const ahead = (): Single => {
     const n1 = follower(1, 1, 1);
     n1.hear('n2', {
@@ -433,7 +433,7 @@ describe('a snapshot behind the log', () => {
     return n1;
   };
 
-  test('is answered with what the log holds, and changes nothing', () => {
+  test("is answered with the follower's matchIndex and starts no transfer", () => {
     const n1 = ahead();
     n1.hear('n2', chunk(1, meta(3, 1), 0));
     expect(n1.said()).toEqual([]);
@@ -449,7 +449,7 @@ describe('a snapshot behind the log', () => {
     expect(n1.chunks).toEqual([]);
   });
 
-  test('makes a new leader go on, which knows nothing yet', () => {
+  test('from a new leader is acknowledged, so that this leader can continue with the log', () => {
     const n1 = ahead().persistAll();
     n1.said();
     n1.hear('n3', chunk(2, meta(4, 1), 10));
@@ -465,12 +465,12 @@ describe('a snapshot behind the log', () => {
     expect(handed(n1)).toEqual([0]);
   });
 
-  test('proves that Raft was broken when it contradicts what is committed', () => {
+  test('throws an InvariantViolation if it contradicts a committed entry', () => {
     expect(() => ahead().hear('n2', chunk(2, meta(4, 2), 0))).toThrow(InvariantViolation);
     expect(() => ahead().hear('n2', chunk(2, meta(4, 1), 0))).not.toThrow();
   });
 
-  test('that is stored when the log got as far meanwhile is kept, and installs nothing', () => {
+  test('is kept but not installed if the log caught up while it was being stored', () => {
     const n1 = follower(1, 1, 1);
     for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(1, meta(3, 1), offset)));
     n1.hear('n2', {
@@ -488,7 +488,7 @@ describe('a snapshot behind the log', () => {
     expect(n1.restores).toEqual([]);
   });
 
-  test('that reaches what was applied before the storage was reopened restores nothing', () => {
+  test('restores nothing if the state machine applied beyond it before the storage was reopened', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1]), appliedIndex: 8 });
     receive(n1, 2, meta(6, 2));
     expect(n1.state).toMatchObject({
@@ -501,8 +501,8 @@ describe('a snapshot behind the log', () => {
   });
 });
 
-describe('installing and applying take turns', () => {
-  /** Entries 1 and 2 are handed out to be applied while a snapshot of entry 20 is stored. */
+describe('snapshot installation and applying never overlap', () => {
+  /** Returns a follower that is still applying entries 1 and 2 when a snapshot at index 20 is stored. */
   const applying = (): Single => {
     const n1 = follower(1, 1);
     n1.hear('n2', {
@@ -527,7 +527,7 @@ describe('installing and applying take turns', () => {
     expect(n1.state).toMatchObject({ appliedIndex: 2, commitIndex: 20, log: { floorIndex: 20 } });
   });
 
-  test('the next range waits for the restored state machine', () => {
+  test('the next range waits until the state machine is restored', () => {
     const n1 = applying();
     n1.core.applied(0, 2);
     n1.drain();
@@ -540,7 +540,7 @@ describe('installing and applying take turns', () => {
       entries: [{ kind: 'noop', index: 21, term: 2 }],
       leaderCommit: 21,
     });
-    // None of these is the answer that is waited for.
+    // None of these calls is the completion that the core is waiting for.
     n1.core.applied(0, 2);
     n1.core.applied(0, 20);
     n1.core.restored(0, 19);
@@ -557,7 +557,7 @@ describe('installing and applying take turns', () => {
     expect(n1.drain().state.appliedIndex).toBe(21);
   });
 
-  test('so does the next snapshot', () => {
+  test('the next snapshot waits until the state machine is restored', () => {
     const n1 = applying();
     n1.core.applied(0, 2);
     n1.drain();
@@ -571,8 +571,8 @@ describe('installing and applying take turns', () => {
   });
 });
 
-describe('who leads receives nothing', () => {
-  test('an unfinished transfer is given up, and none of it is installed', () => {
+describe('a replica that becomes leader while it is receiving a snapshot', () => {
+  test('abandons an unfinished transfer and installs nothing', () => {
     const n1 = new Single({ configuration: { ...voters, voters: ['n1', 'n2'].map(memberOf) } });
     written(n1.hear('n2', chunk(1, meta(20, 1), 0)));
     n1.at(1000).lead();
@@ -580,7 +580,7 @@ describe('who leads receives nothing', () => {
     expect(n1.abandoned.length).toBe(1);
   });
 
-  test('a finished one is kept if its log holds the same, and stops it if not', () => {
+  test('keeps a finished snapshot that matches its log, and throws for one that does not', () => {
     const leading = (snapshot: SnapshotMeta): Single => {
       const n1 = follower(1, 1, 1);
       for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(1, snapshot, offset)));

@@ -11,7 +11,10 @@ const voters = votersOf('n1', 'n2', 'n3');
 const small = { snapshotChunkBytes: 10, snapshotChunksInflightMax: 3 };
 const snapshot: SnapshotMeta = { index: 8, term: 1, configuration: voters, size: 45, digest: 'f00d' };
 
-/** n1 leads term 2 with nothing but a snapshot of entry 8 and its no-op at 9; n3's log ends at 2. */
+/**
+ * Returns n1 as leader of term 2, with only a snapshot at index 8 and its no-op at index 9. The log of n3
+ * ends at 2.
+ */
 function leader(options: Partial<RaftOptions> = {}, configuration = voters): Single {
   const taken = { ...snapshot, configuration };
   const n1 = new Single({
@@ -25,7 +28,9 @@ function leader(options: Partial<RaftOptions> = {}, configuration = voters): Sin
   return n1;
 }
 
-/** `peer` says that its log ends before the floor. */
+/**
+ * Delivers a rejection in which `peer` reports that its log ends below the leader's floor (compaction point).
+ */
 function refuse(n1: Single, peer: string): Single {
   const no = { kind: 'AppendEntriesResponse', accepted: false, term: 2, hintIndex: 2, hintTerm: 1 } as const;
   return n1.hear(peer, { ...no, rejectedIndex: 8 });
@@ -41,7 +46,7 @@ function wants(n1: Single, offset: number, peer = 'n3', of = snapshot): Single {
   });
 }
 
-/** The storage gives what it was asked for. */
+/** Completes up to `count` pending reads of the snapshot from the storage. */
 function load(n1: Single, count = Number.POSITIVE_INFINITY): Single {
   for (let done = 0; done < count; done += 1) {
     const next = n1.snapshotLoads.shift();
@@ -52,7 +57,7 @@ function load(n1: Single, count = Number.POSITIVE_INFINITY): Single {
   return n1;
 }
 
-/** A round of heartbeats, answered by `peer`. */
+/** Sends a heartbeat round and delivers the response of `peer`. */
 function round(n1: Single, peer = 'n3', matchIndex = 0): Single {
   n1.at(n1.state.timers.heartbeat ?? n1.now);
   return n1.hear(peer, {
@@ -75,8 +80,8 @@ const phases = ({ events }: Pick<FakeReplica, 'events'>): string[] =>
     event.kind === 'snapshot-transfer' ? [`${event.peer} ${event.index} ${event.phase}`] : [],
   );
 
-describe('a peer below the floor', () => {
-  test('is asked how far it is, and sent nothing before it answers', () => {
+describe("a peer whose log ends below the leader's floor (compaction point)", () => {
+  test('is asked for its snapshot offset, and sent no data before it responds', () => {
     const n1 = leader();
     expect(progressOf(n1)).toMatchObject({ mode: 'snapshot', nextIndex: 9 });
     expect(chunks(n1.said())).toEqual([
@@ -89,7 +94,7 @@ describe('a peer below the floor', () => {
     expect(phases(n1)).toEqual([]);
   });
 
-  test('gets one chunk after the other, a few at once', () => {
+  test('receives the chunks in order, a few at a time', () => {
     const n1 = leader();
     n1.said();
     load(wants(n1, 0));
@@ -103,7 +108,7 @@ describe('a peer below the floor', () => {
     expect(phases(n1)).toEqual(['n3 8 begun']);
   });
 
-  test('goes on where an earlier transfer stopped', () => {
+  test('resumes at the offset where an earlier transfer stopped', () => {
     const n1 = leader();
     n1.said();
     load(wants(n1, 30));
@@ -111,7 +116,7 @@ describe('a peer below the floor', () => {
     expect(phases(n1)).toEqual(['n3 8 resumed']);
   });
 
-  test('goes on with the log when it holds what the snapshot covers, and not before', () => {
+  test('returns to log replication only once it acknowledges the snapshot index', () => {
     const n1 = leader();
     load(wants(load(wants(n1, 0)), 45));
     round(n1, 'n3', 7).said();
@@ -128,7 +133,7 @@ describe('a peer below the floor', () => {
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 completed']);
   });
 
-  test('that holds the log from the floor on needs no snapshot, whatever it said before', () => {
+  test('needs no snapshot if it later acknowledges the log up to the floor', () => {
     const n1 = leader();
     n1.core.snapshotTaken(n1.now, { ...snapshot, index: 8 }, 9);
     wants(n1, 0);
@@ -142,14 +147,14 @@ describe('a peer below the floor', () => {
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', nextIndex: 10 });
   });
 
-  test('that was started again is probed anew', () => {
+  test('is probed again after it restarts', () => {
     const n1 = leader();
     wants(n1, 20);
     n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: false }, 2);
     expect(progressOf(n1)).toMatchObject({ mode: 'probe', nextIndex: 10, boot: 2 });
   });
 
-  test('an empty snapshot is sent by the question', () => {
+  test('receives an empty snapshot through the offset query alone', () => {
     const n1 = new Single({
       entries: [],
       floor: { index: 8, term: 1, configuration: voters },
@@ -164,7 +169,7 @@ describe('a peer below the floor', () => {
     expect(progressOf(n1)?.mode).toBe('replicate');
   });
 
-  test('that leaves the membership is sent no more', () => {
+  test('is sent no more chunks once it is removed from the cluster', () => {
     const n1 = leader({}, { ...voters, learners: [memberOf('n4')] });
     n1.hear('n2', {
       kind: 'AppendEntriesResponse',
@@ -186,26 +191,27 @@ describe('a peer below the floor', () => {
   });
 });
 
-describe('what is lost', () => {
-  test('a question is asked again after the answer to a later round', () => {
+describe('lost snapshot messages', () => {
+  test('the offset query is repeated after the response to a later heartbeat round', () => {
     const n1 = leader();
     n1.said();
     round(n1);
     expect(offsets(n1.said())).toEqual([45]);
-    // This round was under way when it was asked.
+    // The response to the repeated query sets the acknowledged offset.
     wants(n1, 0);
     expect(progressOf(n1)?.transfer?.acknowledgedOffset).toBe(0);
   });
 
-  test('chunks are sent again from what is acknowledged, one at a time until one gets through', () => {
+  test('chunks are resent from the acknowledged offset, one at a time until one arrives', () => {
     const n1 = leader();
     load(wants(n1, 0));
     load(wants(n1, 10)).said();
-    // First it is asked: a slow link may still carry them, and the question comes behind.
+    // The leader first queries the offset. On a slow link the chunks may still be in flight, ahead of the
+    // query.
     expect(offsets(round(n1).said())).toEqual([45]);
     load(wants(n1, 10));
     expect(offsets(n1.said())).toEqual([10]);
-    // Nobody is flooded that does not answer, and nobody who answers waits for ever.
+    // The leader does not flood a peer that is not responding, and never leaves a responding peer waiting.
     n1.at(n1.state.timers.heartbeat ?? 0);
     expect(n1.snapshotLoads).toEqual([]);
     expect(offsets(round(n1).said())).toEqual([45]);
@@ -215,7 +221,7 @@ describe('what is lost', () => {
     expect(offsets(n1.said())).toEqual([20, 30, 40]);
   });
 
-  test('an answer to a round before the chunk proves nothing', () => {
+  test('a response to a heartbeat sent before a chunk does not mark the chunk as lost', () => {
     const n1 = leader();
     n1.at(n1.state.timers.heartbeat ?? 0);
     const early = n1.state.lastRound;
@@ -232,7 +238,7 @@ describe('what is lost', () => {
     expect(progressOf(n1)?.transfer).toMatchObject({ nextOffset: 30, cautious: false });
   });
 
-  test('with everything written and nothing said, it is asked round after round', () => {
+  test('the leader repeats the offset query every round while the peer has all chunks but has not installed them', () => {
     const n1 = leader();
     load(wants(n1, 40));
     wants(n1, 45).said();
@@ -244,7 +250,7 @@ describe('what is lost', () => {
     }
   });
 
-  test('a snapshot that the peer could not use is sent again from the beginning', () => {
+  test('a snapshot that the peer could not use is resent from the beginning', () => {
     const n1 = leader();
     wants(load(wants(n1, 0)), 45);
     round(n1);
@@ -256,7 +262,7 @@ describe('what is lost', () => {
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 restarted']);
   });
 
-  test('old answers take nothing back while all goes well', () => {
+  test('stale acknowledgements do not rewind a transfer that has lost nothing', () => {
     const n1 = leader();
     load(wants(n1, 0));
     load(wants(n1, 20)).said();
@@ -266,7 +272,7 @@ describe('what is lost', () => {
     expect(n1.snapshotLoads).toEqual([]);
   });
 
-  test('and once something was lost cost a chunk at most', () => {
+  test('after a loss, a stale acknowledgement causes at most one extra chunk', () => {
     const n1 = leader();
     load(wants(n1, 0));
     wants(n1, 20);
@@ -278,12 +284,12 @@ describe('what is lost', () => {
   });
 });
 
-describe('stale answers', () => {
+describe('stale snapshot acknowledgements', () => {
   test.each<[string, (n1: Single) => unknown]>([
-    ['about another snapshot', (n1) => wants(n1, 20, 'n3', { ...snapshot, index: 7 })],
-    ['about one of another term', (n1) => wants(n1, 20, 'n3', { ...snapshot, term: 2 })],
-    ['from a peer that gets none', (n1) => wants(n1, 20, 'n2')],
-  ])('%s are no news', (_what, act) => {
+    ['for a snapshot at another index', (n1) => wants(n1, 20, 'n3', { ...snapshot, index: 7 })],
+    ['for a snapshot of another term', (n1) => wants(n1, 20, 'n3', { ...snapshot, term: 2 })],
+    ['from a peer that is not being sent a snapshot', (n1) => wants(n1, 20, 'n2')],
+  ])('%s are ignored', (_what, act) => {
     const n1 = leader();
     act(n1);
     expect(progressOf(n1)?.transfer?.acknowledgedOffset).toBe(null);
@@ -291,7 +297,7 @@ describe('stale answers', () => {
     expect(n1.state.drops).toEqual({});
   });
 
-  test('that cannot be are malformed', () => {
+  test("with an offset beyond the snapshot's size are dropped as malformed", () => {
     const n1 = leader();
     wants(n1, 46);
     expect(n1.state.drops).toEqual({ malformed: 1 });
@@ -299,7 +305,7 @@ describe('stale answers', () => {
     expect(n1.state.drops).toEqual({ malformed: 1 });
   });
 
-  test('that come when the log is replicated again lower nothing', () => {
+  test('that arrive after log replication has resumed do not lower matchIndex', () => {
     const n1 = leader();
     wants(load(wants(n1, 0)), 45);
     round(n1, 'n3', 8);
@@ -315,7 +321,7 @@ describe('stale answers', () => {
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 8 });
   });
 
-  test('of strangers, or to one who does not lead, are dropped', () => {
+  test('from a non-member, or to a follower, are dropped', () => {
     const n1 = leader();
     wants(n1, 0, 'n9');
     expect(n1.state.drops).toEqual({ 'not-a-member': 1 });
@@ -331,11 +337,11 @@ describe('stale answers', () => {
   });
 });
 
-describe('pacing', () => {
-  /** 10 bytes take 5 ms. */
+describe('snapshot rate limiting', () => {
+  /** At this rate, a 10-byte chunk takes 5 ms. */
   const paced = { snapshotBytesPerSecondMax: 2000, heartbeatIntervalMs: 200 };
 
-  test('sends no more bytes than it may, to the millisecond', () => {
+  test('spaces the chunks according to snapshotBytesPerSecondMax, to the millisecond', () => {
     const n1 = leader(paced);
     const start = n1.now;
     n1.said();
@@ -347,14 +353,14 @@ describe('pacing', () => {
     load(n1.at(start + 5));
     expect(offsets(n1.said())).toEqual([10]);
     load(n1.at(start + 10));
-    // The window is full: nothing is waited for but an answer.
+    // The window is full, so the leader waits for an acknowledgement and sets no timer.
     expect(n1.state.timers.snapshotTransfer).toBe(null);
     n1.at(start + 50);
     load(wants(n1, 30));
     expect(offsets(n1.said())).toEqual([20, 30]);
   });
 
-  test('gives each peer its turn', () => {
+  test('alternates between peers', () => {
     const n1 = leader(paced);
     refuse(n1, 'n2');
     wants(n1, 0, 'n2');
@@ -365,7 +371,7 @@ describe('pacing', () => {
     expect(turns.slice(0, 4)).toEqual(['n2', 'n3', 'n2', 'n3']);
   });
 
-  test('ends with the office', () => {
+  test('stops when the leader steps down', () => {
     const n1 = leader(paced);
     wants(n1, 0);
     load(n1);
@@ -384,9 +390,9 @@ describe('pacing', () => {
 
 describe('a snapshot that the leader cannot read', () => {
   test.each<[string, Uint8Array | null]>([
-    ['is gone', null],
-    ['is shorter than it was', new Uint8Array(9)],
-  ])('because it %s begins anew after the next heartbeat answer', (_what, data) => {
+    ['is missing', null],
+    ['is shorter than expected', new Uint8Array(9)],
+  ])('because it %s is sent again after the next heartbeat response', (_what, data) => {
     const n1 = leader();
     wants(n1, 0).said();
     n1.core.snapshotLoaded(n1.now, n1.snapshotLoads.shift()?.loadId ?? { boot: 0, sequence: 0 }, data);
@@ -399,7 +405,7 @@ describe('a snapshot that the leader cannot read', () => {
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 failed', 'n3 8 resumed']);
   });
 
-  test('is replaced by the latest', () => {
+  test('is replaced by the latest snapshot', () => {
     const n1 = leader();
     n1.hear('n2', {
       kind: 'AppendEntriesResponse',
@@ -419,7 +425,7 @@ describe('a snapshot that the leader cannot read', () => {
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 failed', 'n3 9 restarted']);
   });
 
-  test('leaves a late answer without effect', () => {
+  test('sends nothing when a stale read completes late', () => {
     const n1 = leader();
     wants(n1, 0);
     const [stale] = n1.snapshotLoads;
@@ -431,8 +437,10 @@ describe('a snapshot that the leader cannot read', () => {
   });
 });
 
-describe('in a cluster', () => {
-  /** n1 leads; n3 missed `count` entries, which n1 and n2 have compacted away. */
+describe('snapshot transfer in a cluster', () => {
+  /**
+   * Returns a cluster led by n1 in which n3 is down and lacks `count` entries that n1 and n2 have compacted.
+   */
   function behind(options: Partial<RaftOptions> = {}, count = 10): Cluster {
     const cluster = new Cluster(['n1', 'n2', 'n3'], {
       options: { snapshotChunkBytes: 64, snapshotChunksInflightMax: 3, ...options },
@@ -452,7 +460,7 @@ describe('in a cluster', () => {
     cluster.checkWholeLogs();
   };
 
-  test('a follower gets the snapshot, and then the log', () => {
+  test('a follower receives the snapshot and then the log', () => {
     const cluster = behind();
     expect(cluster.core('n1').state.log.floorIndex).toBe(12);
     cluster.start('n3');
@@ -464,7 +472,7 @@ describe('in a cluster', () => {
     expect(phases(cluster.replica('n1'))).toEqual(['n3 12 begun', 'n3 12 completed']);
   });
 
-  test('whichever message is lost, comes twice or comes late, it gets there', () => {
+  test('the transfer completes whichever message is lost, duplicated or delayed', () => {
     const isPart = ({ message }: { readonly message: Message }): boolean =>
       message.kind === 'InstallSnapshot' || message.kind === 'InstallSnapshotResponse';
     for (const fate of ['lost', 'twice', 'late'] as const) {
@@ -488,7 +496,7 @@ describe('in a cluster', () => {
     }
   });
 
-  test('a follower that crashes after any chunk begins anew and gets there', () => {
+  test('a follower that crashes after any chunk restarts the transfer and completes it', () => {
     for (let chunk = 1; chunk <= 12; chunk += 1) {
       const cluster = behind();
       const n3 = cluster.replica('n3');
@@ -507,7 +515,7 @@ describe('in a cluster', () => {
     }
   });
 
-  test('a new leader with the same snapshot goes on where the old one stopped', () => {
+  test('a new leader with the same snapshot resumes where the old leader stopped', () => {
     const cluster = behind({ snapshotBytesPerSecondMax: 1000 }, 30);
     cluster.start('n3');
     cluster.run(1500);
@@ -526,7 +534,7 @@ describe('in a cluster', () => {
     expect(cluster.replica('n3').applied).toEqual(cluster.replica('n2').applied);
   });
 
-  test('a new leader with another snapshot begins anew', () => {
+  test('a new leader with a different snapshot starts from the beginning', () => {
     const cluster = behind({ snapshotBytesPerSecondMax: 1000 }, 30);
     cluster.start('n3');
     cluster.run(500);
@@ -540,7 +548,7 @@ describe('in a cluster', () => {
     expect(cluster.replica('n3').applied).toEqual(cluster.replica('n2').applied);
   });
 
-  test('a peer that only lost an append gets a snapshot too, once that is compacted away', () => {
+  test('a peer that lost an append receives a snapshot once those entries are compacted', () => {
     const cluster = behind({}, 1);
     cluster.start('n3');
     cluster.run(1000);
@@ -559,7 +567,7 @@ describe('in a cluster', () => {
     agrees(cluster);
   });
 
-  test('entries that were compacted away while they were being loaded are given as a snapshot', () => {
+  test('entries that are compacted while they are being loaded are sent as a snapshot instead', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { cacheBytesMax: 0 } });
     cluster.elect('n1');
     cluster.run(200);
@@ -579,7 +587,7 @@ describe('in a cluster', () => {
     agrees(cluster);
   });
 
-  test('under load that compacts all the time, the peer catches up all the same', () => {
+  test('the peer catches up even if the leader keeps compacting under load', () => {
     const cluster = behind({ snapshotBytesPerSecondMax: 4000 }, 40);
     cluster.start('n3');
     for (let turn = 0; turn < 60; turn += 1) {
