@@ -6,21 +6,21 @@ import {
 } from '../metrics/catalogue.ts';
 import type { HistogramValue } from '../metrics/histogram.ts';
 
-/** Where metrics come from: any RaftNode. */
+/** A source of metrics. Every RaftNode implements this interface. */
 export interface MetricsSource {
   readonly id: string;
   readonly group: string;
   metrics(): Metrics;
 }
 
-/** The nodes whose metrics are told, or how to ask for those of the moment. */
+/** The nodes whose metrics are exported, or a function that returns the current nodes. */
 export type MetricsSources = Iterable<MetricsSource> | (() => Iterable<MetricsSource>);
 
-/** Every metric that there is. */
+/** The name and definition of every metric. */
 export const definitions: readonly (readonly [name: string, definition: MetricDefinition])[] =
   Object.entries(metricCatalogue);
 
-/** The metrics of several nodes as of one moment, each with its node's labels `replica` and `group`. */
+/** The metrics of several nodes at one moment, each labelled with its node's `replica` and `group`. */
 export class Snapshot {
   readonly #nodes: readonly { readonly labels: MetricSample['labels']; readonly metrics: object }[];
 

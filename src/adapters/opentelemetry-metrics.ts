@@ -3,14 +3,17 @@ import { definitions, type MetricsSources, Snapshot } from './metrics-source.ts'
 import { isTotal, units } from './opentelemetry-units.ts';
 
 /**
- * Tells the metrics of one or several nodes through OpenTelemetry: everything in docs/metrics.md, with the attributes
- * `replica` and `group`. They are observed when a reader collects, all at the same moment. The API knows no
- * histogram that is observed, so each of ours becomes three series, `_bucket` (attribute `le`, cumulative), `_sum`
- * and `_count`, as Prometheus has them. Whoever sets up the reader gets histograms from `metricProducer`.
+ * Exports the metrics of one or more nodes through the OpenTelemetry API: every metric in docs/metrics.md,
+ * with the attributes `replica` and `group`. All values are read at the same moment, when a reader collects.
  *
- * @param options.nodes - the nodes; or a function that is asked at each collection, when they come and go.
- * @param options.meterProvider - default: the global one.
- * @returns what ends it.
+ * The API has no observable histogram, so each histogram is exported as three series, as in Prometheus:
+ * `_bucket` (cumulative, with the attribute `le`), `_sum` and `_count`. If you create the reader yourself,
+ * use `metricProducer` to get real histograms.
+ *
+ * @param options.nodes - The nodes, or a function that returns them at each collection if they change over
+ *   time.
+ * @param options.meterProvider - Defaults to the global meter provider.
+ * @returns An object whose `stop` method stops the export.
  */
 export function observeMetrics(options: {
   readonly nodes: MetricsSources;

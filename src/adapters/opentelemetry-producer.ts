@@ -3,7 +3,10 @@ import type { HistogramValue } from '../metrics/histogram.ts';
 import { definitions, type MetricsSources, Snapshot } from './metrics-source.ts';
 import { isTotal, units } from './opentelemetry-units.ts';
 
-/** As the SDK for metrics wants it of whoever produces some. Its package is no dependency for these few shapes. */
+/**
+ * The result that the OpenTelemetry metrics SDK expects from a metric producer. The types are declared here
+ * to avoid a dependency on the SDK.
+ */
 export interface ProducedMetrics {
   readonly resourceMetrics: {
     readonly resource: ProducedResource;
@@ -57,14 +60,16 @@ const noResource: ProducedResource = {
 };
 
 /**
- * The metrics of one or several nodes, for a reader of the OpenTelemetry SDK: everything in docs/metrics.md, with the
- * attributes `replica` and `group`, histograms as histograms. They are asked when the reader collects, all at the same moment.
+ * Creates a metric producer for a reader of the OpenTelemetry SDK. It provides every metric in
+ * docs/metrics.md for one or more nodes, with the attributes `replica` and `group`, and exports histograms as
+ * real histograms. All values are read at the same moment, when the reader collects.
  *
  * ```js
  * new PeriodicExportingMetricReader({ exporter, metricProducers: [metricProducer({ nodes: [node] })] });
  * ```
  *
- * @param options.nodes - the nodes; or a function that is asked at each collection, when they come and go.
+ * @param options.nodes - The nodes, or a function that returns them at each collection if they change over
+ *   time.
  */
 export function metricProducer(options: { readonly nodes: MetricsSources }): {
   collect(): Promise<ProducedMetrics>;
@@ -103,7 +108,7 @@ function metricsOf(snapshot: Snapshot, times: Pick<Point<never>, 'startTime' | '
   });
 }
 
-/** Ours count what lies at or below a bound, theirs what lies between two. */
+/** Converts Kontiki's cumulative bucket counts to the per-bucket counts that OpenTelemetry uses. */
 function bucketsOf({ buckets, sum, count }: HistogramValue): Buckets {
   const below = [0, ...buckets.map((bucket) => bucket.count), count];
   return {
@@ -116,7 +121,10 @@ function bucketsOf({ buckets, sum, count }: HistogramValue): Buckets {
   };
 }
 
-/** Seconds since 1970, and nanoseconds. Of the machine's own clock: metrics are told to the world outside. */
+/**
+ * Returns the current time as seconds and nanoseconds since the Unix epoch. It uses the system clock, not the
+ * `Clock` interface, because the timestamps go to external systems.
+ */
 function now(): HrTime {
   const ms = Date.now();
   return [Math.floor(ms / 1000), (ms % 1000) * 1_000_000];

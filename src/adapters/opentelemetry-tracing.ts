@@ -19,15 +19,18 @@ import {
 import { RenewedMap } from '../node/renewed-map.ts';
 
 /**
- * Traces proposals and reads of all nodes of this process.
+ * Traces the proposals and reads of all nodes in this process.
  *
- * A span `raft.propose` begins in the caller's active context and ends with the outcome. Its events tell when the
- * command was appended to the leader's log, durable there and committed. Its child `raft.apply` is the call of the
- * state machine on this replica, and is active during it, so that spans made there are its children. The context
- * does not travel to other replicas: they apply the command untraced. A read is a span `raft.read`.
+ * A `raft.propose` span starts in the caller's active context and ends with the proposal's outcome. Its
+ * events record when the command was appended to the leader's log, became durable there, and was committed.
+ * Its child span `raft.apply` covers the state machine call on this replica. That span is active during the
+ * call, so spans created by the state machine become its children.
  *
- * @param options.tracerProvider - default: the global one.
- * @returns what ends it; spans under way end with it.
+ * The trace context is not propagated to other replicas, which apply the command without tracing. Each read
+ * creates a `raft.read` span.
+ *
+ * @param options.tracerProvider - Defaults to the global tracer provider.
+ * @returns An object whose `stop` method stops tracing and ends any open spans.
  */
 export function traceNodes(options: { readonly tracerProvider?: TracerProvider | undefined } = {}): {
   stop(): void;
@@ -38,7 +41,7 @@ export function traceNodes(options: { readonly tracerProvider?: TracerProvider |
 
 interface Proposal {
   readonly span: Span;
-  /** The caller's, with the span in it. */
+  /** The caller's context, with the proposal's span as the active span. */
   readonly context: Context;
 }
 
@@ -47,7 +50,10 @@ class Tracing {
   readonly #proposals = new RenewedMap<ProposeMessage, Proposal>();
   readonly #reads = new RenewedMap<ReadMessage, Span>();
   readonly #applies = new RenewedMap<ApplyMessage, Span>();
-  /** Proposals in a leader's log, by node and index. The latest at an index is the one that may be committed. */
+  /**
+   * The proposals that a leader has appended, by node and index. Only the latest proposal at an index can
+   * still be committed.
+   */
   readonly #inLog = new Map<string, RenewedMap<number, ProposeMessage>>();
   readonly #stop: () => void;
 
@@ -60,7 +66,7 @@ class Tracing {
       subscribe(channels.persist, (message: RangeMessage) => this.#reached('raft.persist', message)),
       subscribe(channels.commit, (message: RangeMessage) => this.#reached('raft.commit', message)),
       subscribe(channels.apply.start, (message: ApplyMessage) => this.#applying(message)),
-      // A call that returned a promise has neither at its end.
+      // If apply returned a promise, the message has no result or error yet, and the span ends at asyncEnd.
       subscribe(channels.apply.end, (message: ApplyMessage) => {
         if ('result' in message || 'error' in message) this.#applied(message);
       }),
@@ -113,12 +119,16 @@ class Tracing {
     const tell = (propose: ProposeMessage | undefined): void => {
       if (propose?.entry?.term === term) this.#proposals.get(propose)?.span.addEvent(event);
     };
-    // Whichever is shorter: one proposal may wait within a long range, and many beyond a short one.
+    // Iterate over whichever is smaller, the index range or the map of pending proposals. Either can be
+    // large.
     if (to - from < inLog.size) for (let index = from; index <= to; index += 1) tell(inLog.get(index));
     else for (const [index, propose] of inLog) if (index >= from && index <= to) tell(propose);
   }
 
-  /** An entry of another term at that index is not the one that was proposed. */
+  /**
+   * Starts the `raft.apply` span of a traced proposal. An entry with the same index but another term is a
+   * different entry, and is ignored.
+   */
   #applying(message: ApplyMessage): void {
     const propose = this.#inLog.get(keyOf(message))?.get(message.index);
     if (propose?.entry?.term !== message.term) return;

@@ -1,8 +1,9 @@
 import type { MetricDefinition } from '../metrics/catalogue.ts';
 
 /**
- * Units as OpenTelemetry writes them, such that the usual translation to Prometheus leaves the names of the catalogue as they
- * are: it would make a ratio of a gauge without a dimension (unit `1`), and leaves out what stands in braces.
+ * Maps the catalogue's units to OpenTelemetry units, chosen so that the standard translation to Prometheus
+ * leaves the metric names unchanged. That translation appends `_ratio` to a gauge with unit `1`, but ignores
+ * units in braces.
  */
 export const units: Readonly<Record<MetricDefinition['unit'], string>> = {
   seconds: 's',
@@ -14,7 +15,10 @@ export const units: Readonly<Record<MetricDefinition['unit'], string>> = {
   count: '{count}',
 };
 
-/** The same translation adds `_total` to whatever only grows. Where the name has none, it is told as what may fall too. */
+/**
+ * Returns whether to export the metric as a monotonic sum. The translation to Prometheus appends `_total` to
+ * those, so a counter without that suffix is exported as non-monotonic in order to keep its name.
+ */
 export function isTotal(name: string, { kind }: MetricDefinition): boolean {
   return kind === 'counter' && name.endsWith('_total');
 }

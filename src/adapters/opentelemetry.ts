@@ -1,5 +1,5 @@
 /**
- * The metrics and traces of nodes in OpenTelemetry.
+ * Exports the metrics and traces of Kontiki nodes to OpenTelemetry.
  *
  * @module kontiki/opentelemetry
  */

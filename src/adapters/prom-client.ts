@@ -1,5 +1,5 @@
 /**
- * The metrics of nodes in a registry of prom-client.
+ * Exports the metrics of Kontiki nodes through a prom-client registry.
  *
  * @module kontiki/prom-client
  */
@@ -11,18 +11,18 @@ import { definitions, type MetricsSources, Snapshot } from './metrics-source.ts'
 export type { MetricsSource, MetricsSources } from './metrics-source.ts';
 
 /**
- * Tells the metrics of one or several nodes through a registry of prom-client: everything in docs/metrics.md,
- * labelled by `replica` and `group`. They are asked when the registry is, all at the same moment; between scrapes
- * nothing is done.
+ * Registers the metrics of one or more nodes in a prom-client registry: every metric in docs/metrics.md,
+ * labelled with `replica` and `group`. All values are read at the same moment, when the registry is scraped.
+ * No work is done between scrapes.
  *
  * ```js
  * collectMetrics({ registry, nodes: [node] });
  * response.setHeader('content-type', registry.contentType).end(await registry.metrics());
  * ```
  *
- * @param options.nodes - the nodes, each (id, group) once; or a function that is asked at each scrape, when they
- *   come and go.
- * @throws Error when the registry has metrics of these names already: one call for each registry.
+ * @param options.nodes - The nodes, each with a distinct (id, group), or a function that returns them at each
+ *   scrape if they change over time.
+ * @throws Error if the registry already has metrics with these names. Call this function once per registry.
  */
 export function collectMetrics(options: {
   readonly registry: Registry;
@@ -32,12 +32,12 @@ export function collectMetrics(options: {
   const taken = definitions.filter(([name]) => registry.getSingleMetric(name) !== undefined);
   if (taken.length > 0) {
     throw new Error(
-      `the registry has ${taken.map(([name]) => name).join(', ')} already; call collectMetrics once, with all nodes`,
+      `the registry already has ${taken.map(([name]) => name).join(', ')}; call collectMetrics once, with all nodes`,
     );
   }
   const scrape = new Scrape(nodes);
   for (const [name, definition] of definitions) {
-    // What a registry asks of a metric is its name, its type and `get`.
+    // A registry only needs a metric's name, type and `get` method, so the cast is safe.
     registry.registerMetric(new CollectedMetric(name, definition, scrape) as unknown as Metric);
   }
 }
@@ -48,7 +48,7 @@ interface Value {
   readonly value: number;
 }
 
-/** One snapshot for all metrics that are asked for in one go. */
+/** Shares one snapshot of the nodes' metrics among all metrics that are read in the same scrape. */
 class Scrape {
   readonly #nodes: MetricsSources;
   #snapshot: Snapshot | null = null;
@@ -69,7 +69,10 @@ class Scrape {
 }
 
 class CollectedMetric {
-  /** A registry of the OpenMetrics format takes `_total` off the name of a counter here, and puts it back itself. */
+  /**
+   * The metric name. It is mutable because an OpenMetrics registry strips `_total` from counter names here,
+   * and adds it again in its output.
+   */
   name: string;
   readonly help: string;
   readonly type: MetricDefinition['kind'];
@@ -102,7 +105,7 @@ class CollectedMetric {
     };
   }
 
-  /** A registry may be told to set everything back; what a node has counted stays. */
+  /** Does nothing. The registry calls it from `resetMetrics`, but a node's metrics cannot be reset. */
   reset(): void {}
 
   #samples(): Value[] {

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-/** The same bytes with the methods of a Buffer, not a copy. */
+/** Returns a Buffer view of the bytes, without copying them. */
 export function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -1,6 +1,8 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 
-/** CRC-32 of `data`, continuing from `value`: the checksum of what came before. */
+/**
+ * Returns the CRC-32 of `data`. To checksum data in pieces, pass the CRC of the preceding pieces as `value`.
+ */
 export function crc32(data: Uint8Array, value = 0): number {
   return zlibCrc32(data, value);
 }

@@ -1,22 +1,25 @@
-/** A pending timer. Opaque: hand it back to `clearTimer`. */
+/** An opaque handle to a pending timer. Pass it to `clearTimer` to cancel the timer. */
 export type TimerHandle = { readonly timer: unknown };
 
 /**
- * The door of time. Nothing in Kontiki asks the machine for the time, or waits, in any other way, so a
- * simulation that replaces this door owns time entirely.
+ * The platform interface for time and timers. Kontiki reads the time and waits only through this interface,
+ * so a simulation that replaces it controls time completely.
  */
 export interface Clock {
-  /** Milliseconds of a monotonic clock; fractions allowed, the origin is arbitrary. */
+  /** Returns the time of a monotonic clock in milliseconds, possibly fractional, from an arbitrary origin. */
   now(): number;
-  /** Milliseconds since the Unix epoch. It may jump; it is compared with `now`, never used to measure. */
+  /**
+   * Returns the milliseconds since the Unix epoch. This clock can jump, so Kontiki compares it with `now` and
+   * never measures durations with it.
+   */
   wall(): number;
-  /** Calls back once, no earlier than `delayMs` milliseconds from now. */
+  /** Calls `callback` once, no earlier than `delayMs` milliseconds from now. */
   setTimer(delayMs: number, callback: () => void): TimerHandle;
-  /** Cancels a timer. A timer that already ran, or was cleared, is a no-op. */
+  /** Cancels a timer. Does nothing if the timer has already fired or been cancelled. */
   clearTimer(handle: TimerHandle): void;
   /**
-   * Calls back once after everything of this turn of the event loop, and one poll for input, is done.
-   * Work of one turn gathers into one batch here, and a late timer lets waiting input go first here.
+   * Calls `callback` once after the current event-loop turn and one poll for I/O. Kontiki uses it to batch
+   * the work of one turn, and to process waiting input before it acts on a late timer.
    */
   endOfTurn(callback: () => void): void;
 }

@@ -1,15 +1,19 @@
 import type { AbstractLevel } from 'abstract-level';
 
-/** A key-value store with bytes for keys and values, as the `level` backend uses it. */
+/** A key-value store with binary keys and values, as used by the `level` backend. */
 export type Database = AbstractLevel<string | Buffer | Uint8Array, Uint8Array, Uint8Array> & {
-  /** Gives back the room of what was deleted between these keys. Where it is not there, that takes its time. */
+  /**
+   * Reclaims the space of deleted keys in this range. If the method is absent, the database reclaims the
+   * space on its own schedule.
+   */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
 };
 
 /**
- * Whether this is the error of a database that is damaged: LevelDB says so, or a file that another one names is not
- * there, or too short to be mapped, which is an invalid argument. A disk that does not answer is no damage.
- * abstract-level wraps the reason of a failed opening.
+ * Returns whether the error means that the database is damaged: LevelDB reports corruption, a file that it
+ * references is missing, or a file is too short to be memory-mapped (reported as "invalid argument"). Other
+ * I/O errors do not count as damage. The error's `cause` is checked too, because abstract-level wraps errors
+ * from `open`.
  */
 export function isDamagedDatabase(error: unknown): boolean {
   const told = [error, (error as { readonly cause?: unknown }).cause];
@@ -22,5 +26,8 @@ export function isDamagedDatabase(error: unknown): boolean {
   });
 }
 
-/** The door to LevelDB: makes the (not yet opened) database of one folder. */
+/**
+ * The platform interface for LevelDB. It creates the database object for a directory, without waiting for it
+ * to open.
+ */
 export type OpenDatabase = (directory: string) => Database;

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 
-/** A SHA-256 under way. */
+/** An incremental SHA-256 computation. */
 export interface Digest {
   update(data: Uint8Array): void;
-  /** Lower-case hex. Ends the digest. */
+  /** Finishes the computation and returns the digest in lower-case hex. */
   finish(): string;
 }
 

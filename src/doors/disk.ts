@@ -1,74 +1,96 @@
 /**
- * The door of the disk: a small file system. What it promises is what a POSIX file system promises, and
- * no more: bytes are durable after `sync`, names are durable after `syncDirectory` of their folder.
+ * The platform interface for disk access: a minimal file system with POSIX durability guarantees and no more.
+ * File contents are durable after `sync`, and directory entries are durable after `syncDirectory` on their
+ * directory.
  *
- * Paths are absolute or relative strings with `/`. Errors reject with a `NodeJS.ErrnoException`-like
- * error whose `code` is the usual one (`ENOENT`, `EIO`, `ENOSPC`, `EEXIST`, ...).
+ * Paths are absolute or relative, with `/` as the separator. Methods reject with an error like
+ * `NodeJS.ErrnoException`, whose `code` is the usual one (`ENOENT`, `EIO`, `ENOSPC`, `EEXIST`, ...).
  */
 export interface Disk {
   /**
-   * So many zeros are worth being written behind a small write at the end of a file that goes on to grow by such: syncs of
-   * what overwrites them need not make the file's length durable, nor where its bytes lie. Absent: none are.
+   * How many zero bytes to preallocate after a small append to a file that keeps growing by small appends.
+   * Later writes overwrite the zeros, so their syncs need not persist a new file length or block allocation.
+   * If absent, nothing is preallocated.
    */
   readonly zerosAheadBytes?: number;
   /**
-   * Opens for reading and writing. `create` makes a missing file; `exclusive` rejects with EEXIST. With
-   * `readOnly`, and nothing else, a file that may only be read opens too; what would change it rejects.
+   * Opens a file for reading and writing. `create` creates the file if it is missing, and `exclusive` rejects
+   * with EEXIST if it exists. `readOnly`, which cannot be combined with those, also opens a file without
+   * write permission; methods that modify the file then reject.
    */
   open(
     path: string,
     options?: { create?: boolean; exclusive?: boolean; readOnly?: boolean },
   ): Promise<DiskFile>;
-  /** Names in a folder, sorted by code unit. ENOENT when there is nothing there, ENOTDIR when it is a file. */
+  /**
+   * Returns the names in a directory, sorted by UTF-16 code unit. Rejects with ENOENT if the directory is
+   * missing, or ENOTDIR if it is a file.
+   */
   list(directory: string): Promise<string[]>;
-  /** Makes a folder and its missing parents; a no-op if it is there. */
+  /** Creates a directory and any missing parents. Does nothing if it already exists. */
   makeDirectory(directory: string): Promise<void>;
   /**
-   * Renames a file, and replaces `to` if that is one; or a folder with all that is in it, where `to` is not
-   * there or an empty folder. Durable after `syncDirectory` of the folder of `to`.
+   * Renames a file or directory. A file replaces an existing file at `to`; for a directory, `to` must be
+   * missing or an empty directory. The rename is durable after `syncDirectory` on the parent of `to`.
    */
   rename(from: string, to: string): Promise<void>;
-  /** Removes one file. ENOENT when there is none. */
+  /** Removes a file. Rejects with ENOENT if it does not exist. */
   remove(path: string): Promise<void>;
-  /** Removes an empty folder. ENOENT when there is none, ENOTEMPTY when something is in it. */
+  /**
+   * Removes an empty directory. Rejects with ENOENT if it does not exist, or ENOTEMPTY if it is not empty.
+   */
   removeDirectory(directory: string): Promise<void>;
   syncDirectory(directory: string): Promise<void>;
-  /** Of the file system that the folder is on, as it is now. `Infinity` where nothing bounds it. */
+  /**
+   * Returns the current free and total space of the file system that contains the directory. Both are
+   * `Infinity` if it reports no limit.
+   */
   space(directory: string): Promise<DiskSpace>;
   /**
-   * Takes the exclusive right to a folder, until released or until the process dies, however it dies.
-   * Rejects with code `ELOCKED` while another process, or this one, holds it.
+   * Locks a directory exclusively until the lock is released or the process exits for any reason. Rejects
+   * with code `ELOCKED` if another process, or this one, holds the lock.
    *
-   * `unchanged` leaves every byte of the folder as it is. A folder that was never locked has nothing to hold on to
-   * then: somebody may take it meanwhile, and `release` rejects with `ELOCKED` if so.
+   * With `unchanged`, no file in the directory is modified. A directory that has never been locked then has
+   * no lock file to hold, so another process can lock it in the meantime. If one does, `release` rejects with
+   * `ELOCKED`.
    */
   lock(directory: string, options?: { unchanged?: boolean }): Promise<DirectoryLock>;
 }
 
 export interface DiskSpace {
-  /** What this program may still write. */
+  /** The bytes that are available to this process. */
   readonly freeBytes: number;
-  /** Used and free together. */
+  /** The capacity of the file system in bytes, used and free. */
   readonly totalBytes: number;
 }
 
 export interface DiskFile {
-  /** Bytes in the file. */
+  /** Returns the size of the file in bytes. */
   size(): Promise<number>;
-  /** Up to `length` bytes from `offset`; fewer only at the end of the file. The caller owns the result. */
+  /**
+   * Reads `length` bytes at `offset`, or fewer at the end of the file. The caller owns the returned array.
+   */
   read(offset: number, length: number): Promise<Uint8Array>;
-  /** Writes all of `data` at the end. Not durable before `sync`. The data must not change until it resolves. */
+  /**
+   * Appends all of `data`. The write is not durable until `sync`. The caller must not modify `data` until the
+   * promise resolves.
+   */
   append(data: Uint8Array): Promise<void>;
-  /** Writes all of `data` at `offset`, growing the file if needed. Not durable before `sync`. */
+  /**
+   * Writes all of `data` at `offset`, extending the file if necessary. The write is not durable until `sync`.
+   */
   write(offset: number, data: Uint8Array): Promise<void>;
-  /** Cuts the file to `length` bytes. Not durable before `sync`. */
+  /** Truncates the file to `length` bytes. The change is not durable until `sync`. */
   truncate(length: number): Promise<void>;
-  /** Makes all that was written durable (fdatasync). A rejected sync leaves what is durable unknown. */
+  /** Makes all earlier writes durable (fdatasync). If it rejects, it is unknown which of them are durable. */
   sync(): Promise<void>;
   close(): Promise<void>;
 }
 
 export interface DirectoryLock {
-  /** Whatever the disk does it is free afterwards, in this process too. */
+  /**
+   * Releases the lock. The directory can be locked again afterwards, also by this process, even if a disk
+   * error occurs.
+   */
   release(): Promise<void>;
 }

@@ -1,41 +1,48 @@
 import type { DiskSpace } from './disk.ts';
 
-/** What Node's `statfs` tells of a file system. */
+/** The file system statistics that Node's `statfs` returns. */
 export interface FileSystemCounts {
-  /** Linux's number of its kind. */
+  /** The Linux magic number of the file system type. */
   readonly type: number;
-  /** How many bytes it likes to be given at once. */
+  /** The preferred I/O size in bytes. */
   readonly bsize: number;
-  /** How many bytes a block has that it counts in. Node tells it from 24 on. */
+  /** The size in bytes of the blocks that `blocks` and `bavail` count. Node reports it from version 24. */
   readonly frsize?: number;
   readonly blocks: number;
-  /** Not `bfree`: what is kept for root is not there for others. */
+  /**
+   * The free blocks available to unprivileged users. Unlike `bfree`, it excludes the blocks reserved for
+   * root.
+   */
   readonly bavail: number;
 }
 
-/** FUSE, and virtiofs, which speaks it. */
+/** The magic number of FUSE, which virtiofs also uses. */
 const FUSE = 0x65735546;
-/** What nearly every file system counts in that is passed through to such a one. */
+/** The block size of nearly every file system that is exposed through FUSE. */
 const FUSE_BLOCK_BYTES = 4096;
 
 export function spaceOf(counts: FileSystemCounts): DiskSpace {
   const { blocks, bavail } = counts;
-  // It keeps no account: what it is made of may have a bound, which nobody tells.
+  // The file system reports no block counts, so treat it as unlimited. Its backing store may still have a
+  // limit.
   if (blocks === 0) return { freeBytes: Number.POSITIVE_INFINITY, totalBytes: Number.POSITIVE_INFINITY };
   const blockBytes = counts.frsize ?? likelyBlockBytes(counts);
   return { freeBytes: bavail * blockBytes, totalBytes: blocks * blockBytes };
 }
 
 /**
- * The kernel's own file systems count in what they like to be given. FUSE passes on what its server says, which may like
- * a MiB and count in 4 KiB: taken for the former, its disk is full before anybody is told. Where it does count in more,
- * 4 KiB make both numbers too small by the same factor, and a replica steps aside early, by default at a twentieth.
+ * Guesses the block size when Node does not report `frsize`. For kernel file systems it equals the preferred
+ * I/O size. A FUSE server may prefer 1 MiB but count in 4 KiB blocks, and using 1 MiB would let the disk fill
+ * up without warning.
+ *
+ * If its blocks really are larger than 4 KiB, free and total space are underestimated by the same factor. The
+ * replica then only stops accepting entries early, by default when a twentieth of the disk is free.
  */
 function likelyBlockBytes({ type, bsize }: FileSystemCounts): number {
   return type === FUSE ? Math.min(bsize, FUSE_BLOCK_BYTES) : bsize;
 }
 
-/** A write was refused for want of room, on the disk or in a quota. */
+/** Returns whether the error means that the disk is full or a quota is exceeded. */
 export function isForWantOfSpace(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'ENOSPC' || code === 'EDQUOT';

@@ -5,43 +5,48 @@ export interface HeldName {
   release(): Promise<void>;
 }
 
-/** Of a socket's address, its first zero byte included. */
+/** The length of a Unix socket address, including the leading zero byte of an abstract name. */
 const ADDRESS_BYTES = 108;
 
 /**
- * Holds a name made of which file this is. Linux keeps names of sockets that are no files. Each has one holder, a process or
- * a thread, which keeps it whatever becomes of the file's descriptors, and loses it with its end, however that comes.
- * Every process of one network namespace sees them.
+ * Locks a file by listening on a Linux abstract Unix socket whose name is derived from the file's identity.
+ * Only one process or thread in a network namespace can listen on a name. It keeps the name regardless of
+ * what happens to the file's descriptors, and loses it when it exits for any reason.
  *
- * @returns `held` by somebody else; null where there are no such names, or no such file.
+ * @returns The lock; `held` if another process or thread has it; or null if abstract sockets are unavailable
+ *   or the file does not exist.
  */
 export async function holdName(file: string): Promise<HeldName | 'held' | null> {
   if (process.platform !== 'linux') return null;
   const name = await nameOf(file);
   if (name === null) return null;
-  // Whoever calls there learns nothing.
+  // The socket exists only to reserve its name, so close any connection immediately.
   const server = createServer((socket) => socket.destroy());
   server.unref();
   const holding = new Promise<HeldName | 'held' | null>((resolve) => {
-    // For good: later ones are of callers that could not be let in, and nothing to the holder.
+    // Keep this listener attached. Later errors come from failed incoming connections and do not affect the
+    // lock.
     server.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRINUSE' ? 'held' : null));
-    // In a worker of Node's cluster another process would listen in its place, unless it is exclusive.
+    // Without `exclusive`, a worker of Node's cluster module would have the primary process listen on its
+    // behalf.
     server.listen({ path: name, exclusive: true }, () => {
       resolve({ release: () => new Promise((done) => server.close(() => done())) });
     });
   });
-  // Node may have been told to let nobody listen: then there are no such names either.
+  // Node's permission model may forbid listening. Treat that as abstract sockets being unavailable.
   return holding.catch(() => null);
 }
 
 /**
- * The same by whichever path the file is reached. Its time of writing, which never changes as nobody writes to it, tells
- * it from one of a file system that numbers devices and files alike, as shared folders of virtual machines may.
+ * Returns the socket name for a file, which is the same for every path that leads to it. The name includes
+ * the modification time, which is constant because the file is never written. That distinguishes files with
+ * equal device and inode numbers, which can occur in the shared folders of virtual machines.
  */
 async function nameOf(file: string): Promise<string | null> {
   try {
     const { dev, ino, mtimeNs } = await stat(file, { bigint: true });
-    // As long as can be: Node 20 fills a shorter one up with zeros, which makes another name of it.
+    // Pad the name to the full length. Node 20 pads a shorter one with zeros, which would make it a different
+    // name.
     return `\0kontiki-lock-${dev}-${ino}-${mtimeNs}`.padEnd(ADDRESS_BYTES, '.');
   } catch {
     return null;

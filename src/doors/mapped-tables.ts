@@ -1,11 +1,16 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** What LevelDB says of the tables that it goes by: number, size, and the first and last key. */
+/**
+ * Matches one live table in LevelDB's `leveldb.sstables` property: its number, size, first key and last key.
+ */
 const LISTED = /^ (\d+):(\d+)\['(.*)' @ \d+ : \d+ \.\. '(.*)' @ \d+ : \d+\]$/gm;
 const TABLE_NAME = /^\d+\.(?:ldb|sst)$/;
 const PIECE_BYTES = 1024 * 1024;
-/** What was read a moment ago is in memory, and that is where LevelDB finds it. */
+/**
+ * How long a table that was just read is assumed to stay in the page cache, where LevelDB can access it
+ * safely.
+ */
 const FRESH_MS = 1_000;
 
 interface Table {
@@ -17,9 +22,10 @@ interface Table {
 }
 
 /**
- * LevelDB maps its tables into memory, and a part of one that cannot be read, or is not there any more, ends the process
- * with SIGBUS. An ordinary read of the same bytes fails with an error. So a table is read in that way before LevelDB is
- * made to look into it. What it does by itself, when it merges tables, nobody can see coming.
+ * Protects the process from crashes on damaged LevelDB tables. LevelDB memory-maps its tables, and accessing
+ * an unreadable or truncated part kills the process with SIGBUS. An ordinary read of the same bytes only
+ * fails with an error, so each table is read that way before LevelDB is asked to access it. LevelDB's
+ * background compactions cannot be protected like this.
  */
 export class MappedTables {
   readonly #directory: string;
@@ -27,22 +33,27 @@ export class MappedTables {
   #tables: readonly Table[] = [];
   #listedAt = Number.NEGATIVE_INFINITY;
 
-  /** @param listed - LevelDB's property `leveldb.sstables`. */
+  /** @param listed - Returns LevelDB's `leveldb.sstables` property. */
   constructor(directory: string, listed: () => string) {
     this.#directory = directory;
     this.#listed = listed;
   }
 
-  /** Before it is opened: every table there is. @throws what the disk says. */
+  /**
+   * Reads every table in the directory. Call it before opening the database.
+   *
+   * @throws The I/O error if a table cannot be read.
+   */
   async readAll(): Promise<void> {
     const names = await readdir(this.#directory).catch(nullWhenMissing);
     for (const name of names ?? []) if (TABLE_NAME.test(name)) await readThrough(join(this.#directory, name));
   }
 
   /**
-   * All that may hold something from one key to another, both inclusive.
+   * Reads every table that may contain keys between `from` and `to`, inclusive.
    *
-   * @throws what the disk says; as LevelDB of a damaged database, where a table is shorter than that wrote it.
+   * @throws The I/O error if a table cannot be read, or LEVEL_CORRUPTION if a table is shorter than LevelDB
+   *   recorded.
    */
   async read(from: Uint8Array, to: Uint8Array): Promise<void> {
     if (performance.now() - this.#listedAt >= FRESH_MS) this.#list();
@@ -52,7 +63,7 @@ export class MappedTables {
       const { path, size } = table;
       const length = await readThrough(path);
       if (length !== null && length < size) {
-        const message = `Corruption: ${path} has ${length} bytes, and LevelDB wrote ${size}`;
+        const message = `Corruption: ${path} has ${length} bytes, but LevelDB wrote ${size}`;
         throw Object.assign(new Error(message), { code: 'LEVEL_CORRUPTION' });
       }
       table.isRead = true;
@@ -73,7 +84,10 @@ export class MappedTables {
   }
 }
 
-/** @returns how long it is; null when it is gone, as one is that LevelDB merged with others. */
+/**
+ * Reads an entire file and returns its length. Returns null if the file is gone, as happens after a LevelDB
+ * compaction.
+ */
 async function readThrough(path: string): Promise<number | null> {
   const file = await open(path).catch(nullWhenMissing);
   if (file === null) return null;
@@ -89,7 +103,7 @@ async function readThrough(path: string): Promise<number | null> {
   }
 }
 
-/** LevelDB shows a key's bytes as they are where they are printable. */
+/** Decodes a key as LevelDB prints it, with non-printable bytes escaped as `\xNN`. */
 function unescaped(key: string): string {
   return key.replace(/\\x([0-9a-f]{2})/g, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));
 }

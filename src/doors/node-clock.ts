@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from './clock.ts';
 
-/** The machine's own clock and event loop. */
+/** Returns a `Clock` that uses the system clocks and Node's event loop. */
 export function nodeClock(): Clock {
   return {
     now: () => performance.now(),
@@ -20,7 +20,8 @@ export function nodeClock(): Clock {
       pending.timeout = undefined;
     },
     endOfTurn(callback) {
-      // The check phase comes right after the poll phase, in this turn or, from within it, in the next.
+      // setImmediate runs right after the poll phase: in this event-loop turn or, if called from the check
+      // phase, in the next.
       setImmediate(callback);
     },
   };
@@ -30,15 +31,16 @@ interface PendingTimer {
   timeout: NodeJS.Timeout | undefined;
 }
 
-/** setTimeout takes no longer delay than this; a longer one fires at once. */
+/** The longest delay that setTimeout accepts. With a longer one it fires immediately. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
 /**
- * The event loop counts in whole milliseconds, so setTimeout may fire up to one too early by
- * `performance.now()`. An early callback would make the core's `tick` a no-op, so wait for the rest.
+ * Sets a timeout that does not fire before `due`. The event loop counts whole milliseconds, so setTimeout can
+ * fire up to 1 ms early by `performance.now()`. An early callback would make the core's `tick` a no-op, so
+ * the timeout is set again for the remaining time.
  */
 function arm(pending: PendingTimer, due: number, callback: () => void): void {
-  // It may be over already, and of a negative time Node 24 prints a warning.
+  // The due time may have passed already, and Node 24 prints a warning for a negative delay.
   const remainingMs = Math.min(Math.max(0, Math.ceil(due - performance.now())), TIMEOUT_MAX_MS);
   pending.timeout = setTimeout(() => {
     if (performance.now() < due) {

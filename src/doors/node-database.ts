@@ -7,7 +7,7 @@ interface Range {
   readonly lt?: Uint8Array;
 }
 
-/** What `level` has for whoever extends it, and does not put into its types. */
+/** The methods that `level` provides for subclasses but omits from its type declarations. */
 type LevelToExtend = new (
   directory: string,
   options: object,
@@ -19,7 +19,10 @@ type LevelToExtend = new (
   getProperty(name: string): string;
 };
 
-/** Its tables are read before it maps them: what cannot be read is an error, and not the end of the process. */
+/**
+ * A LevelDB that reads each table before accessing its memory mapping, so that an unreadable table causes an
+ * error instead of a crash.
+ */
 class CarefulLevel extends (Level as unknown as LevelToExtend) {
   readonly #tables: MappedTables;
 
@@ -51,8 +54,9 @@ class CarefulLevel extends (Level as unknown as LevelToExtend) {
 }
 
 /**
- * LevelDB. Its own compression is off: blocks are compressed, or are not worth it, before they come here.
- * A write buffer above 16 MiB raises stalls and the time to reopen; 4 MiB is LevelDB's default.
+ * Returns a function that creates LevelDB databases. LevelDB's compression is disabled because blocks arrive
+ * already compressed, or are not worth compressing. The write buffer is LevelDB's default of 4 MiB; above 16
+ * MiB, write stalls and reopening take longer.
  */
 export function nodeOpenDatabase(): OpenDatabase {
   return (directory) =>

@@ -15,16 +15,17 @@ const fsync = promisify(fs.fsync);
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 
-/** Node refuses 2 GiB. */
+/** The maximum size of one read or write call. Node refuses calls of 2 GiB or more. */
 const AT_ONCE_BYTES = 1024 * 1024 * 1024;
 
 /**
- * The commit that brings zeros takes several times as long as others. Replicas write the same bytes, so with one amount for all it would be
- * the same commit on each, and no quorum could do without it. More than 1 MiB were no better.
+ * Chooses a random preallocation size. A write that preallocates zeros takes several times longer than
+ * others. All replicas write the same bytes, so with a fixed size they would all be slow on the same write,
+ * and no quorum could avoid the delay. Sizes above 1 MiB gave no further benefit.
  */
 const drawZerosAheadBytes = (): number => randomInt(640, 1025) * 1024;
 
-/** The machine's file system. */
+/** Returns a `Disk` that uses the local file system. */
 export function nodeDisk(): Disk {
   return {
     zerosAheadBytes: drawZerosAheadBytes(),
@@ -44,7 +45,7 @@ export function nodeDisk(): Disk {
     },
     async makeDirectory(directory) {
       const first = await fs.promises.mkdir(directory, { recursive: true });
-      // Each folder made is a name in the one above it, and a name is durable only once that is synced.
+      // Each new directory is an entry in its parent, and is durable only after that parent is synced.
       if (first === undefined) return;
       const topmost = resolve(first);
       for (let made = resolve(directory); made.length >= topmost.length; made = dirname(made)) {
@@ -98,7 +99,10 @@ class NodeFile implements DiskFile {
     return this.write(this.#size, data);
   }
 
-  /** A write goes to the page cache: handing it to a thread would cost more than the copy. */
+  /**
+   * Writes synchronously. The data only goes to the page cache, so using the thread pool would cost more than
+   * the copy.
+   */
   async write(offset: number, data: Uint8Array): Promise<void> {
     let written = 0;
     while (written < data.length) {

@@ -6,16 +6,17 @@ import { isDamagedDatabase } from './database.ts';
 import type { DirectoryLock } from './disk.ts';
 import { holdName } from './held-name.ts';
 
-/** Folders that this thread has locked, by their real paths. */
+/** The real paths of the directories that this thread has locked. */
 const lockedHere = new Set<string>();
 
 /**
- * Node has no file locks. LevelDB takes a kernel lock on its file `LOCK`, which ends with the process however
- * it dies: an empty database in the folder serves as the lock. Every version of Kontiki takes that one.
+ * Locks a directory. Node has no file locks, so this opens an empty LevelDB database inside the directory.
+ * LevelDB takes a kernel lock on its `LOCK` file, which is released however the process exits. Every version
+ * of Kontiki takes this lock.
  *
- * POSIX gives such a lock to the process, and takes it back when the process closes any descriptor of the file: a copy
- * of the folder made by its own holder does that, and so does LevelDB where it refuses another thread. So a name of
- * that file is held as well, and asked for first (docs/decisions/0003).
+ * A POSIX lock belongs to the process, and is lost when the process closes any descriptor of the file. That
+ * happens if the holder copies the directory, or if LevelDB refuses the lock to another thread. So an
+ * abstract socket named after the file is acquired first, as a second lock (docs/decisions/0003).
  */
 export async function lock(
   directory: string,
@@ -40,7 +41,10 @@ export async function lock(
   }
 }
 
-/** Only the database's `LOCK` matters; if the rest is damaged it is made anew, which a holder does not notice. */
+/**
+ * Takes the lock by opening the lock database. Only its `LOCK` file matters, so if the other files are
+ * damaged they are recreated, which does not affect a current holder.
+ */
 async function lockByDatabase(directory: string): Promise<DirectoryLock> {
   const folder = join(directory, 'lock');
   await makeLockFile(folder);
@@ -59,7 +63,10 @@ async function lockByDatabase(directory: string): Promise<DirectoryLock> {
   });
 }
 
-/** A database elsewhere, whose `LOCK` is a link to that of the folder: the kernel locks what the link leads to. */
+/**
+ * Takes the lock without modifying the directory. It opens a temporary database whose `LOCK` file is a
+ * symlink to the real one, and the kernel locks the link's target.
+ */
 async function lockUnchanged(directory: string): Promise<DirectoryLock> {
   const file = lockFileOf(directory);
   if (!(await isThere(file))) {
@@ -74,7 +81,7 @@ async function lockUnchanged(directory: string): Promise<DirectoryLock> {
     const removeAside = (): Promise<void> => fs.promises.rm(aside, { recursive: true, force: true });
     try {
       await fs.promises.symlink(file, join(aside, 'LOCK'));
-      // A database opens itself once it is made: then the link has to be there.
+      // A Level database starts opening as soon as it is constructed, so the link must exist first.
       const database = new Level(aside);
       await database.open();
       return { release: () => database.close().finally(removeAside) };
@@ -85,7 +92,7 @@ async function lockUnchanged(directory: string): Promise<DirectoryLock> {
   });
 }
 
-/** LevelDB's lock, taken while the name of the lock file is held, and let go of before it. */
+/** Acquires the socket lock and then LevelDB's lock. They are released in reverse order. */
 async function withName(directory: string, take: () => Promise<DirectoryLock>): Promise<DirectoryLock> {
   const name = await holdName(lockFileOf(directory));
   if (name === 'held') throw locked(directory);
@@ -103,8 +110,9 @@ function lockFileOf(directory: string): string {
 }
 
 /**
- * It is there before LevelDB would make it, since its name is asked for first. One that exists is not opened: to close
- * it again could let go of a lock. What keeps it from being made LevelDB tells as well.
+ * Creates the `LOCK` file before LevelDB would, because the socket lock is named after it and is acquired
+ * first. An existing file is not opened, since closing it could release a POSIX lock. Errors are ignored
+ * because LevelDB will report the same problem.
  */
 async function makeLockFile(folder: string): Promise<void> {
   try {
@@ -128,19 +136,24 @@ function locked(directory: string, cause?: unknown): Error {
   return Object.assign(new Error(message, { cause }), { code: 'ELOCKED' });
 }
 
-/** With the system's code, which LevelDB puts into words. */
+/**
+ * Converts a failure to lock into an error with the system's error code, which is inferred from LevelDB's
+ * message.
+ */
 export function lockError(directory: string, error: unknown): Error {
   const cause = causeOf(error);
-  // LevelDB says so of every lock that it does not get, whatever the reason.
+  // LevelDB reports LEVEL_LOCKED whenever it fails to get a lock, whatever the cause.
   const isRefused = cause.code === 'LEVEL_LOCKED';
   const [, code] = (isRefused ? noLocks : wordings).find(([wording]) => wording.test(cause.message)) ?? [];
   if (isRefused && code === undefined) return locked(directory, cause);
-  const advice = isRefused ? '. Its file system gives no locks; on NFS the lock service has to run' : '';
+  const advice = isRefused
+    ? '. The file system does not support locks; on NFS, make sure that the lock service is running'
+    : '';
   const message = `cannot lock ${directory}: ${cause.message}${advice}`;
   return Object.assign(new Error(message, { cause }), { code: code ?? cause.code ?? 'EIO' });
 }
 
-/** Of a lock that nobody else holds either. */
+/** The messages which mean that locking itself failed, and not that another process holds the lock. */
 const noLocks = [
   [/no locks available/i, 'ENOLCK'],
   [/not supported/i, 'ENOTSUP'],
@@ -157,7 +170,7 @@ const wordings = [
   [/io error/i, 'EIO'],
 ] as const;
 
-/** abstract-level wraps the reason of a failed opening. */
+/** Unwraps the underlying error, because abstract-level wraps errors from `open`. */
 function causeOf(error: unknown): Error & { readonly code?: string } {
   const { cause } = error as { cause?: unknown };
   if (cause instanceof Error) return cause;

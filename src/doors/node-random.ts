@@ -1,7 +1,7 @@
 import { randomFillSync, randomInt } from 'node:crypto';
 import type { Random } from './random.ts';
 
-/** The operating system's randomness. */
+/** Returns a `Random` that uses the operating system's random number generator. */
 export function nodeRandom(): Random {
   const pool = new BigUint64Array(POOL_WORDS);
   let next = POOL_WORDS;
@@ -17,12 +17,13 @@ export function nodeRandom(): Random {
   return {
     integer(from, to) {
       if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || from >= to) {
-        throw new RangeError(`integer: needs safe integers from < to, got ${from} and ${to}`);
+        throw new RangeError(`integer: requires safe integers with from < to, got ${from} and ${to}`);
       }
-      // A follower draws with every heartbeat, and bigints are slow.
+      // Fast path without bigints, which are slow: a follower picks a new election timeout on every
+      // heartbeat.
       if (to - from < NODES_SPAN_LIMIT) return randomInt(from, to);
       const span = BigInt(to) - BigInt(from);
-      // A remainder alone would favour small values: words beyond the last whole multiple are thrown away.
+      // Use rejection sampling, because taking the remainder alone would be biased towards small values.
       const limit = WORD_VALUES - (WORD_VALUES % span);
       let drawn = word();
       while (drawn >= limit) drawn = word();

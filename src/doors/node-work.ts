@@ -3,20 +3,26 @@ import * as zlib from 'node:zlib';
 import type { Compressor, Work } from './work.ts';
 
 /**
- * Up to this much is done on the calling thread, in about 0.1 ms: the way to another thread and back takes as
- * long, and the syncs of the disk wait for the same threads.
+ * The largest input that is processed on the calling thread, which takes about 0.1 ms. A round trip to the
+ * thread pool takes as long, and competes with disk syncs for the same threads.
  */
 const IN_PLACE_BYTES = 32 * 1024;
 /**
- * What comes out fills one buffer after another, and each that is full makes a way to the calling thread and back:
- * with zlib's own 16 KiB a block of 256 takes twice as long to unpack, and a tenth longer to pack.
+ * The output buffer size for compression. Each full buffer costs a round trip to the calling thread. With
+ * zlib's default of 16 KiB, a 256 KiB block takes twice as long to decompress and 10% longer to compress.
  */
 const PACKED_CHUNK_BYTES = 64 * 1024;
-/** The length may be a lie, so no more than this is set aside for it at once. */
+/**
+ * The largest output buffer allocated at once for decompression, because the declared length cannot be
+ * trusted.
+ */
 const UNPACKED_CHUNK_BYTES_MAX = 1024 * 1024;
 const CHUNK_BYTES_MIN = 64;
 
-/** Level 1 in both formats: more costs far more time than it saves bytes. */
+/**
+ * Returns a `Work` that uses Node's zlib. Both formats use level 1, because higher levels cost much more time
+ * for little gain.
+ */
 export function nodeWork(): Work {
   return { gzip: gzipCompressor(), zstd: zstdCompressor() };
 }
@@ -33,7 +39,7 @@ function gzipCompressor(): Compressor {
   );
 }
 
-/** What the types of the oldest Node that we run on do not know. */
+/** The zstd API, which is missing from the type declarations of the oldest supported Node version. */
 interface WithZstd {
   zstdCompressSync(data: Uint8Array, options: ZstdOptions): Buffer;
   zstdCompress(data: Uint8Array, options: ZstdOptions, callback: Callback): void;
@@ -63,7 +69,7 @@ function zstdCompressor(): Compressor | null {
   );
 }
 
-/** What Node has of one format: on another thread, and on the calling one. */
+/** Node's asynchronous (thread pool) and synchronous functions for one compression format. */
 interface Format<Options> {
   pack(data: Uint8Array, options: Options): Promise<Buffer>;
   packSync(data: Uint8Array, options: Options): Buffer;
@@ -85,14 +91,22 @@ function isSmall(bytes: number): boolean {
   return bytes <= IN_PLACE_BYTES;
 }
 
-/** One byte more than comes out: a buffer that is exactly full makes zlib ask for another. */
+/**
+ * Returns the options for decompressing to `length` bytes. The buffer is one byte larger, because zlib
+ * allocates another one if it fills exactly.
+ */
 function upTo(length: number): zlib.ZlibOptions {
   const chunkSize = Math.max(CHUNK_BYTES_MIN, Math.min(length + 1, UNPACKED_CHUNK_BYTES_MAX));
   return { maxOutputLength: Math.max(1, length), chunkSize };
 }
 
-/** Node 22 gives what it has when the end of zstd's data is missing, and says nothing. */
+/**
+ * Throws unless the decompressed data has the expected length. Node 22 silently returns partial output for
+ * truncated zstd input.
+ */
 function whole(data: Buffer, length: number): Buffer {
   if (data.length === length) return data;
-  throw Object.assign(new Error(`${data.length} bytes came out, not ${length}`), { code: 'Z_DATA_ERROR' });
+  throw Object.assign(new Error(`decompression produced ${data.length} bytes, expected ${length}`), {
+    code: 'Z_DATA_ERROR',
+  });
 }

@@ -1,7 +1,13 @@
-/** The door of randomness. */
+/** The platform interface for randomness. */
 export interface Random {
-  /** A uniform integer in `from` (inclusive) .. `to` (exclusive); both are safe integers, `from < to`. */
+  /**
+   * Returns a uniform random integer between `from` (inclusive) and `to` (exclusive). Both must be safe
+   * integers with `from < to`.
+   */
   integer(from: number, to: number): number;
-  /** `length` random bytes. Used for identities (incarnations, cluster ids); never for keys. */
+  /**
+   * Returns `length` random bytes. They are used for identifiers such as incarnations and cluster ids, never
+   * for cryptographic keys.
+   */
   bytes(length: number): Uint8Array;
 }

@@ -1,7 +1,10 @@
 /**
- * A whole number that is stored as a float64. V8 hands such a one out boxed, and a field that was given a boxed number
- * once holds boxes from then on, as do all objects of that shape and whatever is copied from them: terms and indexes
- * would infect the whole core. So it is made a small integer again where it is one.
+ * Reads an integer that is stored as a little-endian float64, and converts it to a V8 small integer if it
+ * fits.
+ *
+ * V8 would otherwise return a heap-allocated double. Once a field has held one, V8 boxes that field in every
+ * object of the same shape, and in the fields it is copied to. Boxed terms and indexes would spread through
+ * the entire core.
  */
 export function readWholeLE(bytes: Uint8Array, offset: number): number {
   const value = readDoubleLE.call(bytes, offset);
@@ -9,5 +12,5 @@ export function readWholeLE(bytes: Uint8Array, offset: number): number {
   return small === value ? small : value;
 }
 
-/** Methods of a Buffer work on any bytes. */
+/** Buffer methods work on any Uint8Array. */
 const { readDoubleLE } = Buffer.prototype as Buffer;

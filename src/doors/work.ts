@@ -1,15 +1,18 @@
-/** The door of work that would block the event loop for long, were it done there. */
+/** The platform interface for CPU-heavy work that would otherwise block the event loop. */
 export interface Work {
   readonly gzip: Compressor;
-  /** null where the machine's Node has none. */
+  /** The zstd compressor, or null if this version of Node has no zstd support. */
   readonly zstd: Compressor | null;
 }
 
-/** What Node has zstd, for messages to those whose Node has none. */
+/** The Node versions that support zstd, for use in error messages. */
 export const nodesWithZstd = 'Node 22.15, 23.8, or 24 and later';
 
 export interface Compressor {
   compress(data: Uint8Array): Promise<Uint8Array>;
-  /** What was compressed, of which the length is known. Rejects when the data is damaged, or of another length. */
+  /**
+   * Decompresses data whose original length is known. Rejects if the data is damaged or decompresses to a
+   * different length.
+   */
   decompress(data: Uint8Array, length: number): Promise<Uint8Array>;
 }

@@ -1,372 +1,427 @@
 import type { HistogramValue } from './histogram.ts';
 
-/** What one metric is. `node.metrics()`, both adapters and docs/metrics.md follow from it. */
+/**
+ * The definition of one metric. `node.metrics()`, both adapters and docs/metrics.md are derived from these
+ * definitions.
+ */
 export interface MetricDefinition {
-  /** A counter only grows while the node runs; a gauge is a value of this moment; histograms are durations. */
+  /**
+   * The metric type. A counter only increases while the node runs, a gauge is a current value, and a
+   * histogram records durations.
+   */
   readonly kind: 'counter' | 'gauge' | 'histogram';
   readonly unit: 'seconds' | 'bytes' | 'entries' | 'index' | 'term' | 'yes=1' | 'count';
   readonly help: string;
-  /** The metric is a list of samples, one for each combination of these. */
+  /** The label names. A metric with labels is a list of samples, one for each combination of label values. */
   readonly labels?: readonly string[];
-  /** It is null while it does not apply. */
+  /** Set if the value is null whenever the metric does not apply. */
   readonly sometimes?: true;
 }
 
 /**
- * Every metric of a node, by its name in Prometheus. Names follow its conventions: base units last, counters in
- * `_total`; `raft_leader_changes` is the one exception.
+ * All metrics of a node, keyed by Prometheus name. The names follow the Prometheus conventions: they end in
+ * the base unit, and counters end in `_total`. The only exception is `raft_leader_changes`.
  */
 export const metricCatalogue = {
-  // ---- where this replica stands
+  // ---- replica status
   raft_running: {
     kind: 'gauge',
     unit: 'yes=1',
-    help: 'The storage is open and the replica takes part; 0 while it is reopened, and once stopped.',
+    help: 'Whether the storage is open and the replica is running; 0 while the storage is being reopened and after the replica stops.',
   },
-  raft_is_leader: { kind: 'gauge', unit: 'yes=1', help: 'This replica leads.' },
-  raft_leader_known: { kind: 'gauge', unit: 'yes=1', help: 'This replica leads or knows who does.' },
+  raft_is_leader: { kind: 'gauge', unit: 'yes=1', help: 'Whether this replica is the leader.' },
+  raft_leader_known: {
+    kind: 'gauge',
+    unit: 'yes=1',
+    help: 'Whether this replica is the leader or knows which replica is.',
+  },
   raft_term: { kind: 'gauge', unit: 'term', help: 'The current term.' },
   raft_leader_changes: {
     kind: 'counter',
     unit: 'count',
-    help: 'Times this replica learnt of another leader; losing one does not count.',
+    help: 'Number of times this replica learned of a new leader; losing a leader does not count.',
   },
   raft_quorum_confirmed_age_seconds: {
     kind: 'gauge',
     unit: 'seconds',
     sometimes: true,
-    help: 'Leader: time since the sending of the latest heartbeats that a quorum answered. At the shortest election timeout it steps down.',
+    help: 'On the leader, time since it sent the latest heartbeat round that a quorum acknowledged. It steps down when this reaches the minimum election timeout.',
   },
   raft_clock_anomalies_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Times the clock went back, jumped, or left the wall clock.',
+    help: 'Number of times the monotonic clock went backwards, jumped forwards, or diverged from the wall clock.',
   },
 
-  // ---- the log
-  raft_last_index: { kind: 'gauge', unit: 'index', help: 'The last entry of the log.' },
-  raft_durable_index: { kind: 'gauge', unit: 'index', help: 'The last entry known durable here.' },
-  raft_commit_index: { kind: 'gauge', unit: 'index', help: 'The last entry known committed.' },
-  raft_applied_index: { kind: 'gauge', unit: 'index', help: 'The last entry the state machine finished.' },
+  // ---- log
+  raft_last_index: { kind: 'gauge', unit: 'index', help: 'Index of the last log entry.' },
+  raft_durable_index: {
+    kind: 'gauge',
+    unit: 'index',
+    help: 'Index of the last entry that is durable on this replica.',
+  },
+  raft_commit_index: { kind: 'gauge', unit: 'index', help: 'Index of the last entry known to be committed.' },
+  raft_applied_index: {
+    kind: 'gauge',
+    unit: 'index',
+    help: 'Index of the last entry that the state machine has applied.',
+  },
   raft_apply_backlog: {
     kind: 'gauge',
     unit: 'entries',
-    help: 'Committed entries that the state machine has not finished.',
+    help: 'Committed entries that the state machine has not applied yet.',
   },
   raft_floor_index: {
     kind: 'gauge',
     unit: 'index',
-    help: 'The log begins after this entry; what lies below is in a snapshot.',
+    help: 'The compaction point: the log begins after this index, and a snapshot covers all entries up to it.',
   },
   raft_uncommitted_bytes: {
     kind: 'gauge',
     unit: 'bytes',
-    help: 'Leader: appended and not yet committed; bounded by raft.uncommittedBytesMax.',
+    help: 'On the leader, bytes appended but not yet committed; limited by raft.uncommittedBytesMax.',
   },
-  raft_log_cache_bytes: { kind: 'gauge', unit: 'bytes', help: 'Recent entries held in memory.' },
+  raft_log_cache_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Bytes of recent log entries cached in memory.',
+  },
   raft_log_incomplete: {
     kind: 'gauge',
     unit: 'yes=1',
-    help: 'The disk lost entries that may have been acknowledged; until they are back this replica does not campaign.',
+    help: 'Whether the disk lost entries that this replica may have acknowledged; it does not campaign until they are recovered.',
   },
   raft_damage_found_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Times the storage was opened and its log was damaged, be it where a snapshot makes up for it.',
+    help: 'Number of times the log was found damaged when the storage was opened, even if a snapshot covered the damage.',
   },
   raft_repaired_entries_total: {
     kind: 'counter',
     unit: 'entries',
-    help: 'Entries that peers gave in place of lost ones.',
+    help: 'Lost log entries that were restored from peers.',
   },
 
-  // ---- requests of this process
+  // ---- requests made in this process
   raft_proposals_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Calls of propose, those in sessions and what opens and closes them included: pending, succeeded and failed ones together.',
+    help: 'Proposals made, whether pending, succeeded or failed; includes session commands and opening and closing sessions.',
   },
-  raft_proposals_pending: { kind: 'gauge', unit: 'count', help: 'Proposals that wait for their outcome.' },
+  raft_proposals_pending: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'Proposals that are waiting for their outcome.',
+  },
   raft_proposals_succeeded_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Proposals that ended with the result of their command.',
+    help: 'Proposals that completed with the result of their command.',
   },
   raft_proposals_failed_total: {
     kind: 'counter',
     unit: 'count',
     labels: ['reason'],
-    help: 'Proposals that ended with an error; reason is its code, for an overload with the bound that was met.',
+    help: 'Proposals that failed; reason is the error code, which for an overload includes the limit that was reached.',
   },
   raft_reads_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Calls of read: pending, succeeded and failed ones together.',
+    help: 'Reads started, whether pending, succeeded or failed.',
   },
-  raft_reads_pending: { kind: 'gauge', unit: 'count', help: 'Reads that wait for their answer.' },
-  raft_reads_succeeded_total: { kind: 'counter', unit: 'count', help: 'Reads that were answered.' },
+  raft_reads_pending: { kind: 'gauge', unit: 'count', help: 'Reads that are waiting for their result.' },
+  raft_reads_succeeded_total: { kind: 'counter', unit: 'count', help: 'Reads that completed with a result.' },
   raft_reads_failed_total: {
     kind: 'counter',
     unit: 'count',
     labels: ['reason'],
-    help: 'Reads that ended with an error; reason is its code, for an overload with the bound that was met.',
+    help: 'Reads that failed; reason is the error code, which for an overload includes the limit that was reached.',
   },
   raft_requests_pending: {
     kind: 'gauge',
     unit: 'count',
-    help: 'Proposals and reads under way; each of both is bounded by pendingRequestsMax.',
+    help: 'Pending proposals plus pending reads; pendingRequestsMax limits each kind separately.',
   },
 
-  // ---- sessions of clients
+  // ---- client sessions
   raft_sessions: {
     kind: 'gauge',
     unit: 'count',
-    help: 'Sessions of clients that are open, as of what is applied here.',
+    help: 'Open client sessions, according to the entries applied on this replica.',
   },
   raft_session_result_bytes: {
     kind: 'gauge',
     unit: 'bytes',
-    help: 'Results kept for the retries of sessions; bounded by sessionResultBytesMax.',
+    help: 'Bytes of results retained to answer retried session commands; limited by sessionResultBytesMax.',
   },
   raft_session_retries_answered_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Retries in sessions, applied here, that were answered with their first result.',
+    help: 'Retried session commands that this replica answered with the stored result instead of applying them again.',
   },
   raft_sessions_evicted_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Sessions that made place for another, as applied here; bounded by sessionsMax.',
+    help: 'Sessions evicted to make space for a new one because sessionsMax was reached, as applied on this replica.',
   },
   raft_sessions_expired_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Sessions that were not used for sessionTimeoutMs, as applied here.',
+    help: 'Sessions that expired after being idle for sessionTimeoutMs, as applied on this replica.',
   },
 
-  // ---- where the time goes
+  // ---- latency
   raft_proposal_latency_seconds: {
     kind: 'histogram',
     unit: 'seconds',
-    help: 'From the call of propose to its result; successful ones only.',
+    help: 'Time from calling propose to its result; successful proposals only.',
   },
   raft_read_latency_seconds: {
     kind: 'histogram',
     unit: 'seconds',
-    help: 'From the call of read to its answer; successful ones only.',
+    help: 'Time from calling read to its result; successful reads only.',
   },
   raft_append_latency_seconds: {
     kind: 'histogram',
     unit: 'seconds',
-    help: 'Leader: from taking a proposal into the log to its being durable here.',
+    help: 'On the leader, time from appending a proposal to the log until it is durable locally.',
   },
   raft_commit_latency_seconds: {
     kind: 'histogram',
     unit: 'seconds',
-    help: 'From taking a proposal into the log as leader to its being committed.',
+    help: 'On the leader, time from appending a proposal to the log until it is committed.',
   },
   raft_apply_latency_seconds: {
     kind: 'histogram',
     unit: 'seconds',
-    help: 'From learning that an entry is committed to its being applied here.',
+    help: 'Time from learning that an entry is committed until this replica has applied it.',
   },
   raft_state_machine_apply_seconds: {
     kind: 'histogram',
     unit: 'seconds',
-    help: "Time inside the state machine's apply, until its promise settles if it returns one.",
+    help: "Time spent in the state machine's apply, including the time until a returned promise settles.",
   },
   storage_write_latency_seconds: {
     kind: 'histogram',
     unit: 'seconds',
-    help: 'From handing a write to the storage to its being durable.',
+    help: 'Time from submitting a write to the storage until it is durable.',
   },
   storage_sync_latency_seconds: {
     kind: 'histogram',
     unit: 'seconds',
-    help: 'Time the storage needs to append one commit of log blocks and sync it.',
+    help: 'Time the storage takes to append and sync one batch of log blocks.',
   },
 
-  // ---- peers: on the leader
+  // ---- peers, reported by the leader
   raft_peer_match_lag: {
     kind: 'gauge',
     unit: 'entries',
     labels: ['peer', 'incarnation'],
-    help: 'Entries of the log that the peer is not known to hold durably.',
+    help: 'Log entries that the peer has not yet acknowledged as durable.',
   },
   raft_peer_inflight_messages: {
     kind: 'gauge',
     unit: 'count',
     labels: ['peer', 'incarnation'],
-    help: 'Appends sent to the peer and not acknowledged.',
+    help: 'AppendEntries messages sent to the peer and not yet acknowledged.',
   },
   raft_peer_inflight_bytes: {
     kind: 'gauge',
     unit: 'bytes',
     labels: ['peer', 'incarnation'],
-    help: 'Bytes of entries sent to the peer and not acknowledged.',
+    help: 'Bytes of entries sent to the peer and not yet acknowledged.',
   },
   raft_peer_mode: {
     kind: 'gauge',
     unit: 'yes=1',
     labels: ['peer', 'incarnation', 'mode'],
-    help: 'How the peer is sent to: probe, replicate or snapshot.',
+    help: 'The replication mode of the peer: probe, replicate or snapshot.',
   },
   raft_peer_contact_age_seconds: {
     kind: 'gauge',
     unit: 'seconds',
     labels: ['peer', 'incarnation'],
-    help: 'Time since the sending of the latest heartbeat that the peer answered; none before the first answer.',
+    help: 'Time since the leader sent the latest heartbeat that the peer acknowledged; absent before the first response.',
   },
   raft_peer_snapshot_acknowledged_bytes: {
     kind: 'gauge',
     unit: 'bytes',
     labels: ['peer', 'incarnation'],
-    help: 'Bytes of the snapshot on its way to the peer that it has written.',
+    help: 'Bytes that the peer has written of the snapshot being sent to it.',
   },
   raft_peer_snapshot_size_bytes: {
     kind: 'gauge',
     unit: 'bytes',
     labels: ['peer', 'incarnation'],
-    help: 'Size of the snapshot on its way to the peer.',
+    help: 'Size of the snapshot being sent to the peer.',
   },
 
   // ---- snapshots
   raft_snapshot_index: {
     kind: 'gauge',
     unit: 'index',
-    help: 'The last entry in the latest snapshot; 0 without one.',
+    help: 'Index of the last entry that the latest snapshot covers; 0 if there is no snapshot.',
   },
   raft_snapshot_bytes: { kind: 'gauge', unit: 'bytes', help: 'Size of the latest snapshot.' },
   raft_snapshots_taken_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Snapshots of the state machine that became durable.',
+    help: 'Snapshots of the local state machine that were stored durably.',
   },
   raft_snapshots_installed_total: {
     kind: 'counter',
     unit: 'count',
-    help: "Leaders' snapshots that took the place of the log.",
+    help: 'Snapshots received from a leader and installed.',
   },
   raft_snapshots_failed_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Snapshots, taken or received, of which nothing came.',
+    help: 'Snapshots that failed while being taken or received.',
   },
-  raft_snapshot_transfers: { kind: 'gauge', unit: 'count', help: 'Leader: peers that are sent a snapshot.' },
-  raft_snapshot_receiving: { kind: 'gauge', unit: 'yes=1', help: "A leader's snapshot is being received." },
+  raft_snapshot_transfers: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'On the leader, the number of peers that are being sent a snapshot.',
+  },
+  raft_snapshot_receiving: {
+    kind: 'gauge',
+    unit: 'yes=1',
+    help: 'Whether this replica is receiving a snapshot from a leader.',
+  },
   raft_snapshot_received_bytes: {
     kind: 'gauge',
     unit: 'bytes',
     sometimes: true,
-    help: 'Bytes of it that are written here.',
+    help: 'Bytes written so far of the snapshot being received.',
   },
-  raft_snapshot_receiving_size_bytes: { kind: 'gauge', unit: 'bytes', sometimes: true, help: 'Its size.' },
+  raft_snapshot_receiving_size_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    sometimes: true,
+    help: 'Size of the snapshot being received.',
+  },
 
-  // ---- the membership
-  raft_membership_voters: { kind: 'gauge', unit: 'count', help: 'Voters of the configuration in force.' },
-  raft_membership_learners: { kind: 'gauge', unit: 'count', help: 'Learners of the configuration in force.' },
+  // ---- membership
+  raft_membership_voters: { kind: 'gauge', unit: 'count', help: 'Voters in the current configuration.' },
+  raft_membership_learners: { kind: 'gauge', unit: 'count', help: 'Learners in the current configuration.' },
   raft_membership_joint: {
     kind: 'gauge',
     unit: 'yes=1',
-    help: 'The configuration is a joint one: every decision needs both majorities.',
+    help: 'Whether the configuration is joint, so that every decision needs a majority of both the old and the new voters.',
   },
   raft_membership_changing: {
     kind: 'gauge',
     unit: 'yes=1',
-    help: 'This replica carries out a change of the membership.',
+    help: 'Whether this replica is running a membership change as leader.',
   },
-  raft_newcomers: { kind: 'gauge', unit: 'count', help: 'Replicas that asked lately to be let in.' },
+  raft_newcomers: { kind: 'gauge', unit: 'count', help: 'Replicas that recently asked to join the cluster.' },
 
   // ---- messages
   raft_messages_dropped_total: {
     kind: 'counter',
     unit: 'count',
     labels: ['reason'],
-    help: 'Messages received and not acted upon.',
+    help: 'Messages that the Raft core received and ignored, by reason.',
   },
   transport_messages_sent_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Messages taken into a send queue.',
+    help: 'Messages added to a send queue.',
   },
-  transport_messages_received_total: { kind: 'counter', unit: 'count', help: 'Messages that arrived whole.' },
-  transport_sent_bytes_total: { kind: 'counter', unit: 'bytes', help: 'Their bytes on the wire, sent.' },
+  transport_messages_received_total: { kind: 'counter', unit: 'count', help: 'Messages received intact.' },
+  transport_sent_bytes_total: {
+    kind: 'counter',
+    unit: 'bytes',
+    help: 'Bytes of messages sent, as encoded on the wire.',
+  },
   transport_received_bytes_total: {
     kind: 'counter',
     unit: 'bytes',
-    help: 'Their bytes on the wire, received.',
+    help: 'Bytes of messages received, as encoded on the wire.',
   },
   transport_messages_dropped_total: {
     kind: 'counter',
     unit: 'count',
     labels: ['reason'],
-    help: 'Messages not sent: unknown-peer, queue-full or disconnected.',
+    help: 'Messages that were not sent, by reason: unknown-peer, queue-full or disconnected.',
   },
   transport_bad_frames_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Connections dropped because of invalid bytes, and messages that would make no valid frame.',
+    help: 'Connections closed because of invalid bytes, plus messages that could not be encoded as a valid frame.',
   },
   transport_refused_handshakes_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Handshakes refused, by either side.',
+    help: 'Handshakes refused by either side.',
   },
   transport_refusals_total: {
     kind: 'counter',
     unit: 'count',
     labels: ['reason'],
-    help: 'The same by reason: not-trusted, other-cluster, not-kontiki and others.',
+    help: 'Handshakes refused by either side, by reason: not-trusted, other-cluster, not-kontiki and others.',
   },
   transport_clients: {
     kind: 'gauge',
     unit: 'count',
-    help: 'Clients connected, which are no members.',
+    help: 'Connected clients that are not cluster members.',
   },
-  transport_queued_bytes: { kind: 'gauge', unit: 'bytes', help: 'Bytes that wait to be sent, to all peers.' },
+  transport_queued_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Bytes waiting to be sent, summed over all peers.',
+  },
 
-  // ---- the storage; all of its groups together
-  storage_writes_pending: { kind: 'gauge', unit: 'count', help: 'Writes handed over and not yet durable.' },
+  // ---- storage, summed over all groups that share it
+  storage_writes_pending: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'Writes submitted to the storage and not yet durable.',
+  },
   storage_writes_total: { kind: 'counter', unit: 'count', help: 'Writes that became durable.' },
-  storage_blocks_total: { kind: 'counter', unit: 'count', help: 'Blocks of the log written.' },
+  storage_blocks_total: { kind: 'counter', unit: 'count', help: 'Log blocks written.' },
   storage_syncs_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Syncs of the log; writes that queue meanwhile share the next.',
+    help: 'Syncs of the log; writes that queue up during one sync share the next.',
   },
-  storage_written_bytes_total: { kind: 'counter', unit: 'bytes', help: 'Bytes of the blocks written.' },
+  storage_written_bytes_total: {
+    kind: 'counter',
+    unit: 'bytes',
+    help: 'Bytes of log blocks written, after compression.',
+  },
   storage_raw_bytes_total: {
     kind: 'counter',
     unit: 'bytes',
-    help: 'What they would have been without compression.',
+    help: 'Bytes of log blocks written, before compression.',
   },
   storage_failures_total: {
     kind: 'counter',
     unit: 'count',
-    help: 'Times the storage failed and was reopened.',
+    help: 'Number of times the storage failed and was reopened.',
   },
   storage_free_bytes: {
     kind: 'gauge',
     unit: 'bytes',
     sometimes: true,
-    help: 'Free on the disk of the storage when it was last asked, at most a second before the last write.',
+    help: "Free space on the storage's disk, measured at most one second before the last write.",
   },
   storage_reserve_bytes: {
     kind: 'gauge',
     unit: 'bytes',
     sometimes: true,
-    help: 'With less than this free the replica steps aside (docs/disk-space.md).',
+    help: 'The free space below which the replica stops accepting entries (docs/disk-space.md).',
   },
   storage_nearly_full: {
     kind: 'gauge',
     unit: 'yes=1',
-    help: 'Less than the reserve is free: this replica takes no entries, and leads only where nobody else can.',
+    help: 'Whether free space is below the reserve; the replica then accepts no entries, and leads only if no other replica can.',
   },
 } as const satisfies Readonly<Record<string, MetricDefinition>>;
 
 export type MetricName = keyof typeof metricCatalogue;
 
-/** One value of a metric with labels. */
+/** One sample of a labelled metric. */
 export interface MetricSample<Label extends string = string> {
   readonly labels: Readonly<Record<Label, string>>;
   readonly value: number;
@@ -380,5 +435,7 @@ type ValueOf<Definition extends MetricDefinition> = Definition['kind'] extends '
       ? number | null
       : number;
 
-/** A snapshot of a node's metrics, by name; plain data. Names, units and meaning: docs/metrics.md. */
+/**
+ * A plain-data snapshot of a node's metrics, keyed by name. See docs/metrics.md for their units and meaning.
+ */
 export type Metrics = { readonly [Name in MetricName]: ValueOf<(typeof metricCatalogue)[Name]> };

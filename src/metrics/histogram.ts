@@ -1,26 +1,30 @@
 /**
- * Upper bounds of the buckets of every histogram, in seconds, inclusive; above the last there is one more bucket
- * without a bound. From what a fast disk needs for a sync up to what a caller is still willing to wait.
+ * The inclusive upper bounds of the buckets of every histogram, in seconds. One more, unbounded bucket
+ * follows the last. The bounds range from the sync time of a fast disk to the longest time that a caller is
+ * likely to wait.
  */
 export const bucketBounds: readonly number[] = [
   0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ];
 
-/** A histogram at one moment; plain data. */
+/** A plain-data snapshot of a histogram. */
 export interface HistogramValue {
   readonly count: number;
-  /** Seconds. */
+  /** The sum of all observations, in seconds. */
   readonly sum: number;
-  /** Observations of at most `le` seconds, those of the buckets before included. */
+  /** The cumulative buckets: each counts all observations of at most `le` seconds. */
   readonly buckets: readonly { readonly le: number; readonly count: number }[];
 }
 
-/** Counts durations. An observation allocates nothing. */
+/** A histogram of durations. Recording an observation allocates no memory. */
 export class Histogram {
   readonly #counts: number[] = [...bucketBounds.map(() => 0), 0];
   #sum = 0;
 
-  /** The same duration, `times` times over; milliseconds. A clock that went back counts as no time at all. */
+  /**
+   * Records a duration in milliseconds, `times` times. A negative duration, caused by a clock going
+   * backwards, counts as zero.
+   */
   observe(durationMs: number, times = 1): void {
     const seconds = durationMs > 0 ? durationMs / 1000 : 0;
     let bucket = 0;
@@ -39,7 +43,7 @@ export class Histogram {
   }
 }
 
-/** Both together: what two runs of one thing observed. */
+/** Merges two histogram snapshots into one that contains the observations of both. */
 export function sumOf(one: HistogramValue, other: HistogramValue): HistogramValue {
   return {
     count: one.count + other.count,
@@ -51,7 +55,7 @@ export function sumOf(one: HistogramValue, other: HistogramValue): HistogramValu
   };
 }
 
-/** What was observed since a histogram had the value `before`. */
+/** Returns the observations that a histogram recorded between the snapshots `before` and `now`. */
 export function sinceThen(now: HistogramValue, before: HistogramValue): HistogramValue {
   return {
     count: now.count - before.count,

@@ -29,7 +29,7 @@ import { prometheusName, type Series } from './prometheus-names.ts';
 
 const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 
-/** A machine that is busy with other tests must not cost the leader its office. */
+/** Long election timeouts, so that load from other tests does not depose the leader. */
 const steady = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 };
 
 let nodes: Nodes;
@@ -44,7 +44,7 @@ beforeEach(() => {
 });
 afterEach(() => nodes.close());
 
-describe('metrics', () => {
+describe('OpenTelemetry metrics', () => {
   const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
   const reader = new PeriodicExportingMetricReader({
     exporter,
@@ -61,7 +61,7 @@ describe('metrics', () => {
     return found?.metrics ?? [];
   }
 
-  /** As a reader of the SDK gets them that has no other metrics. */
+  /** Returns the metrics that an SDK reader collects when `metricProducer` is its only source. */
   async function producedBy(node: MetricsSource): Promise<readonly MetricData[]> {
     const out = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
     const metricProducers = [metricProducer({ nodes: [node] })];
@@ -80,7 +80,7 @@ describe('metrics', () => {
     return produced?.metrics ?? [];
   }
 
-  it('are all of the catalogue, with the values of the snapshot, until they are stopped', async () => {
+  it("include the entire catalogue with each node's values, and are no longer collected after stop()", async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     for (let i = 0; i < 10; i += 1) await leader.propose(1).catch(() => {});
     await followers[0]?.propose(1).catch(() => {});
@@ -112,7 +112,7 @@ describe('metrics', () => {
         }));
       });
       const found = points.get(name);
-      // Without a sample there is nothing to export.
+      // A metric without samples is not exported.
       if (expected.length === 0) continue;
       expect(found?.descriptor.description, name).toBe(help);
       expect(found !== undefined && 'isMonotonic' in found && found.isMonotonic, name).toBe(
@@ -141,7 +141,7 @@ describe('metrics', () => {
     expect(asked).toBe(askedBefore);
   });
 
-  it('reach Prometheus under the names of the catalogue, told or produced', async () => {
+  it('keep their catalogue names when translated to Prometheus, from both observeMetrics and metricProducer', async () => {
     const { leader } = await nodes.found(['n1'], () => ({ raft: steady }));
     await leader.propose(1);
     const namesOf = (found: readonly MetricData[]): string[] =>
@@ -165,7 +165,7 @@ describe('metrics', () => {
     expect(expected).toEqual(expect.arrayContaining(all));
   });
 
-  it('are histograms where a reader gets them from a producer', async () => {
+  it('include real histograms when collected through metricProducer', async () => {
     const { leader } = await nodes.found(['n1'], () => ({ raft: steady }));
     for (let i = 0; i < 10; i += 1) await leader.propose(1);
     const { buckets, count, sum } = leader.metrics().raft_commit_latency_seconds;
@@ -186,7 +186,7 @@ describe('metrics', () => {
   });
 });
 
-describe('traces', () => {
+describe('OpenTelemetry traces', () => {
   let exporter: InMemorySpanExporter;
   let provider: BasicTracerProvider;
   let stop: () => void;
@@ -204,14 +204,14 @@ describe('traces', () => {
     exporter.getFinishedSpans().filter((span) => span.name === name);
   const parentOf = (span: ReadableSpan | undefined): string | undefined => span?.parentSpanContext?.spanId;
 
-  it('go from the caller through propose and commit to apply, and what apply does', async () => {
+  it('nest the propose span under the caller, apply under propose, and state machine spans under apply', async () => {
     const tracer = provider.getTracer('test');
     const seen: (Span | undefined)[] = [];
     const stateMachine = {
       apply: async (amount: number) => {
         seen.push(trace.getActiveSpan());
         await null;
-        // The context goes on in what apply waits for.
+        // The context must still be active after an await inside apply.
         tracer.startSpan('own work').end();
         return amount;
       },
@@ -249,7 +249,7 @@ describe('traces', () => {
     expect(ended.indexOf('raft.apply')).toBeLessThan(ended.indexOf('raft.propose'));
   });
 
-  it('keep callers of one batch apart', async () => {
+  it('give each proposal in a batch the span of its own caller as parent', async () => {
     const node = await nodes.open({ ...alone });
     await node.waitForLeader();
     const tracer = provider.getTracer('test');
@@ -265,7 +265,7 @@ describe('traces', () => {
     expect(named('raft.apply').map(parentOf)).toEqual(proposals.map((span) => span.spanContext().spanId));
   });
 
-  it('are made by the replica that proposed, and by no other', async () => {
+  it('contain an apply span only on the replica that proposed', async () => {
     const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     await leader.propose(1);
     const index = leader.status().lastIndex;
@@ -273,7 +273,7 @@ describe('traces', () => {
     expect(named('raft.apply').map(({ attributes }) => attributes['raft.replica'])).toEqual([leader.id]);
   });
 
-  it('tell why a proposal failed', async () => {
+  it('record the error of a failed proposal', async () => {
     const { followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     await followers[0]?.propose(1).catch(() => {});
     const [propose] = named('raft.propose');
@@ -281,7 +281,7 @@ describe('traces', () => {
     expect(propose?.events.map(({ name }) => name)).toEqual(['exception']);
   });
 
-  it('tell why apply failed', async () => {
+  it('record an error thrown by apply', async () => {
     const apply = (): never => {
       throw new Error('no such account');
     };
@@ -293,7 +293,7 @@ describe('traces', () => {
     expect(named('raft.propose')[0]?.status.code).toBe(2);
   });
 
-  it('do not take another entry at its index for the one that was proposed', async () => {
+  it('do not attribute a different entry at the same index to a dropped proposal', async () => {
     const applied: (string | undefined)[] = [];
     const options = () => ({
       raft: steady,
@@ -331,7 +331,7 @@ describe('traces', () => {
     expect(applied).toEqual([]);
   });
 
-  it('have a span for each read', async () => {
+  it('contain a span for each read', async () => {
     const node = await nodes.open({ ...alone });
     await node.waitForLeader();
     expect(await node.read('total')).toBe(0);
@@ -339,7 +339,7 @@ describe('traces', () => {
     expect(named('raft.read')[0]?.attributes).toEqual({ 'raft.replica': 'n1', 'raft.group': 'default' });
   });
 
-  it('end with what is under way when they are stopped, and nothing is traced after it', async () => {
+  it('end their open spans on stop(), and record nothing afterwards', async () => {
     const storage = new HeldStorage();
     const node = await nodes.open({ ...alone, storage });
     await node.waitForLeader();

@@ -5,7 +5,7 @@ import { type MetricSample, type Metrics, metricCatalogue } from '../../src/inde
 import { type Node, Nodes } from '../node/nodes.ts';
 import { histogramsOf, parsePrometheus } from './prometheus-text.ts';
 
-/** A machine that is busy with other tests must not cost the leader its office. */
+/** Long election timeouts, so that load from other tests does not depose the leader. */
 const steady = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 };
 
 let nodes: Nodes;
@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => nodes.close());
 
-/** A node as it was: its metrics do not move between the two looks that a test takes. */
+/** Freezes a node's current metrics, so that a test sees the same values each time it reads them. */
 function still(node: Node): { id: string; group: string; metrics(): Metrics; asked: number } {
   const metrics = node.metrics();
   return {
@@ -35,8 +35,8 @@ async function three() {
   return all.map(still);
 }
 
-describe('a registry of prom-client', () => {
-  it('has every metric of every node, with the type, help and values of the snapshot', async () => {
+describe('collectMetrics', () => {
+  it('exports every metric of every node with its type, help text and values', async () => {
     const all = await three();
     const registry = new Registry();
     collectMetrics({ registry, nodes: all });
@@ -64,7 +64,7 @@ describe('a registry of prom-client', () => {
     }
   });
 
-  it('asks each node once for one scrape, and again for the next', async () => {
+  it("reads each node's metrics exactly once per scrape", async () => {
     const all = await three();
     const registry = new Registry();
     collectMetrics({ registry, nodes: all });
@@ -75,7 +75,7 @@ describe('a registry of prom-client', () => {
     expect(all.map(({ asked }) => asked)).toEqual([2, 2, 2]);
   });
 
-  it('follows nodes that come and go', async () => {
+  it('exports the current nodes when given a function whose result changes', async () => {
     const all = await three();
     const registry = new Registry();
     let present = all.slice(0, 1);
@@ -91,7 +91,7 @@ describe('a registry of prom-client', () => {
     expect(await replicas()).toEqual([]);
   });
 
-  it('takes default labels, other metrics, a reset and JSON beside', async () => {
+  it('works with default labels, other metrics, resetMetrics and JSON output', async () => {
     const all = await three();
     const registry = new Registry();
     registry.setDefaultLabels({ zone: 'a' });
@@ -108,7 +108,7 @@ describe('a registry of prom-client', () => {
     expect(asJson.map(({ name }) => name)).toEqual([...Object.keys(metricCatalogue), 'my_gauge']);
   });
 
-  it('of the OpenMetrics format gets its names', async () => {
+  it('produces valid metric names in an OpenMetrics registry', async () => {
     const all = await three();
     const registry = new Registry();
     registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE as never);
@@ -125,10 +125,10 @@ describe('a registry of prom-client', () => {
     }
   });
 
-  it('is refused when it has one of the names already, and is left as it was', async () => {
+  it('throws if the registry already has one of the metric names, and leaves the registry unchanged', async () => {
     const registry = new Registry();
     new Gauge({ name: 'raft_term', help: 'Not ours.', registers: [registry] });
-    expect(() => collectMetrics({ registry, nodes: [] })).toThrow(/the registry has raft_term already/);
+    expect(() => collectMetrics({ registry, nodes: [] })).toThrow(/the registry already has raft_term/);
     expect(registry.getMetricsAsArray()).toHaveLength(1);
     const own = new Registry();
     collectMetrics({ registry: own, nodes: [] });

@@ -1,8 +1,8 @@
-/** What decides the name under which a series of OpenTelemetry reaches Prometheus. */
+/** The properties of an OpenTelemetry series that determine its name in Prometheus. */
 export interface Series {
   readonly name: string;
   readonly unit: string;
-  /** A sum that only grows. */
+  /** Whether the series is a sum that only increases. */
   readonly isMonotonic: boolean;
   readonly isGauge: boolean;
 }
@@ -10,9 +10,9 @@ export interface Series {
 const words: Readonly<Record<string, string>> = { s: 'seconds', By: 'bytes', '1': '' };
 
 /**
- * As the specification of OpenTelemetry's compatibility with Prometheus has it, and collectors do by default: the unit is
- * added where the name lacks it, but not what stands in braces; a gauge without a dimension is a ratio; what only grows
- * ends in `_total`.
+ * Returns the Prometheus name of a series, following OpenTelemetry's Prometheus compatibility specification,
+ * as collectors do by default. The unit is appended if the name lacks it, except for parts in braces. A gauge
+ * with unit `1` gets `_ratio`, and a monotonic sum ends in `_total`.
  */
 export function prometheusName({ name, unit, isMonotonic, isGauge }: Series): string {
   const word = words[unit.replace(/\{.*\}/, '')] ?? unit.replace(/\{.*\}/, '');

@@ -1,4 +1,4 @@
-/** The metrics of one text, by name, as strict as the format's description: a mistake throws. */
+/** A metric family parsed from the Prometheus text format: one metric with its samples. */
 export interface Family {
   readonly name: string;
   readonly help: string;
@@ -7,7 +7,7 @@ export interface Family {
 }
 
 export interface Sample {
-  /** That of the family, or with `_bucket`, `_sum` or `_count` for a histogram. */
+  /** The family's name, followed by `_bucket`, `_sum` or `_count` for a histogram. */
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
@@ -17,9 +17,13 @@ const NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 const LABEL = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 const TYPES: ReadonlySet<string> = new Set(['counter', 'gauge', 'histogram', 'summary', 'untyped']);
 
-/** The text format 0.0.4, written from its description. @throws Error naming the line. */
+/**
+ * Strictly parses the Prometheus text format 0.0.4, as described in its specification.
+ *
+ * @throws Error if the text is invalid. The message names the line or the metric.
+ */
 export function parsePrometheus(text: string): Map<string, Family> {
-  if (!text.endsWith('\n')) throw new Error('the last line does not end');
+  if (!text.endsWith('\n')) throw new Error('the last line does not end with a newline');
   const begun: { name: string; help: string | null; type: string | null; samples: Sample[] }[] = [];
   for (const [position, line] of text.split('\n').entries()) {
     const fail = (why: string): never => {
@@ -30,36 +34,38 @@ export function parsePrometheus(text: string): Map<string, Family> {
     const comment = /^# (HELP|TYPE) (\S+) (.+)$/.exec(line);
     if (comment !== null) {
       const [, kind, name = '', rest = ''] = comment;
-      if (!NAME.test(name)) fail('no name of a metric');
+      if (!NAME.test(name)) fail('invalid metric name');
       if (current?.name !== name) {
         current = { name, help: null, type: null, samples: [] };
         begun.push(current);
       }
-      if (current.samples.length > 0) fail('after its samples');
+      if (current.samples.length > 0) fail('a metric has a HELP or TYPE line after its samples');
       if (kind === 'HELP') {
         if (current.help !== null) fail('a second HELP');
         current.help = rest;
       } else {
         if (current.type !== null) fail('a second TYPE');
-        if (!TYPES.has(rest)) fail('no type');
+        if (!TYPES.has(rest)) fail('unknown type');
         current.type = rest;
       }
       continue;
     }
     const found = /^([^\s{]+)(?:\{(.*)\})? (\S+)$/.exec(line);
-    if (found === null || current === undefined) return fail('no sample');
+    if (found === null || current === undefined) return fail('not a valid sample of a declared metric');
     const [, name = '', labels = '', value = ''] = found;
     const { name: family, type } = current;
     const suffixes = type === 'histogram' ? ['_bucket', '_sum', '_count'] : [''];
-    if (!suffixes.some((suffix) => name === `${family}${suffix}`)) fail(`not of ${family}`);
+    if (!suffixes.some((suffix) => name === `${family}${suffix}`))
+      fail(`the sample does not belong to ${family}`);
     const parsed = Number(value);
-    if (!/^[-+]?([0-9.]+(e[-+]?[0-9]+)?)$/i.test(value) || !Number.isFinite(parsed)) fail('no finite value');
+    if (!/^[-+]?([0-9.]+(e[-+]?[0-9]+)?)$/i.test(value) || !Number.isFinite(parsed))
+      fail('the value is not a finite number');
     current.samples.push({ name, labels: labelsOf(labels, fail), value: parsed });
   }
   const families = new Map<string, Family>();
   for (const { name, help, type, samples } of begun) {
     if (help === null || type === null) throw new Error(`${name} has no HELP or no TYPE`);
-    if (families.has(name)) throw new Error(`${name} comes twice`);
+    if (families.has(name)) throw new Error(`${name} appears twice`);
     families.set(name, { name, help, type, samples });
     const keys = samples.map((sample) => keyOf(sample));
     if (new Set(keys).size !== keys.length) throw new Error(`${name}: two samples with the same labels`);
@@ -72,9 +78,9 @@ function labelsOf(text: string, fail: (why: string) => never): Record<string, st
   let rest = text;
   while (rest !== '') {
     const [whole, name, value] =
-      /^([^=,]+)="((?:[^"\\\n]|\\["\\n])*)"(?:,|$)/.exec(rest) ?? fail('no labels');
-    if (name === undefined || value === undefined || !LABEL.test(name)) return fail('no name of a label');
-    if (name in labels) fail(`label ${name} twice`);
+      /^([^=,]+)="((?:[^"\\\n]|\\["\\n])*)"(?:,|$)/.exec(rest) ?? fail('invalid labels');
+    if (name === undefined || value === undefined || !LABEL.test(name)) return fail('invalid label name');
+    if (name in labels) fail(`duplicate label ${name}`);
     labels[name] = value.replace(/\\(.)/g, (_, escaped: string) => (escaped === 'n' ? '\n' : escaped));
     rest = rest.slice(whole.length);
   }
@@ -84,9 +90,13 @@ function labelsOf(text: string, fail: (why: string) => never): Record<string, st
 const keyOf = ({ name, labels }: Sample): string =>
   JSON.stringify([name, Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))]);
 
-/** Each histogram of a family by its labels. @throws Error where buckets, count and sum contradict each other. */
+/**
+ * Returns the histograms of a family, one for each label set.
+ *
+ * @throws Error if the buckets, count and sum are inconsistent.
+ */
 export function histogramsOf({ name, type, samples }: Family): Histogram[] {
-  if (type !== 'histogram') throw new Error(`${name} is a ${type}`);
+  if (type !== 'histogram') throw new Error(`${name} is a ${type}, not a histogram`);
   const found = new Map<
     string,
     { labels: Record<string, string>; buckets: [number, number][]; sum?: number; count?: number }
@@ -106,10 +116,12 @@ export function histogramsOf({ name, type, samples }: Family): Histogram[] {
     for (const [position, [le, cumulative]] of buckets.entries()) {
       const [leBefore, before] = buckets[position - 1] ?? [Number.NEGATIVE_INFINITY, 0];
       if (!(le > leBefore)) throw new Error(`${of}: bucket ${le} after ${leBefore}`);
-      if (!(cumulative >= before)) throw new Error(`${of}: bucket ${le} has fewer than the one before`);
+      if (!(cumulative >= before))
+        throw new Error(`${of}: bucket ${le} has a lower count than the previous bucket`);
     }
     const [last, all] = buckets.at(-1) ?? [0, 0];
-    if (last !== Number.POSITIVE_INFINITY || all !== count) throw new Error(`${of}: +Inf is not the count`);
+    if (last !== Number.POSITIVE_INFINITY || all !== count)
+      throw new Error(`${of}: the +Inf bucket is missing or differs from the count`);
     checkSum(of, buckets, sum);
     return { labels, count, sum, buckets };
   });
@@ -122,7 +134,10 @@ export interface Histogram {
   readonly buckets: readonly (readonly [le: number, cumulative: number])[];
 }
 
-/** The sum lies between what it would be were all observations at the lower, or at the upper end of their buckets. */
+/**
+ * Checks that the sum lies between the totals obtained by placing every observation at the lower and at the
+ * upper bound of its bucket.
+ */
 function checkSum(of: string, buckets: readonly [number, number][], sum: number): void {
   let least = 0;
   let most = 0;

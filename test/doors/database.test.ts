@@ -9,19 +9,19 @@ const missing = told('LEVEL_IO_ERROR', 'IO error: shard-0/000005.ldb: No such fi
 const cut = told('LEVEL_IO_ERROR', 'IO error: shard-0/000005.ldb: Invalid argument');
 const full = told('LEVEL_IO_ERROR', 'IO error: shard-0/000007.log: No space left on device');
 
-describe('the error of a database', () => {
+describe('isDamagedDatabase', () => {
   test.each<[string, unknown, boolean]>([
     ['corruption', told('LEVEL_CORRUPTION'), true],
     ['corruption, wrapped', wrapped(told('LEVEL_CORRUPTION')), true],
-    ['a file that is not there', missing, true],
-    ['a file that is not there, wrapped', wrapped(missing), true],
-    ['a file that is cut short', cut, true],
+    ['a missing file', missing, true],
+    ['a missing file, wrapped', wrapped(missing), true],
+    ['a truncated file', cut, true],
     ['a full disk', full, false],
     ['a full disk, wrapped', wrapped(full), false],
-    ['another holder', wrapped(told('LEVEL_LOCKED')), false],
-    ['a missing file of the system', told('ENOENT', 'ENOENT: no such file or directory'), false],
-    ['no error at all', 'text', false],
-  ])('tells of damage or not: %s', (_what, error, isDamaged) => {
+    ['a lock held by another process', wrapped(told('LEVEL_LOCKED')), false],
+    ['an ENOENT that does not come from LevelDB', told('ENOENT', 'ENOENT: no such file or directory'), false],
+    ['a value that is not an error', 'text', false],
+  ])('distinguishes damage from other errors: %s', (_what, error, isDamaged) => {
     expect(isDamagedDatabase(error)).toBe(isDamaged);
   });
 });

@@ -3,8 +3,8 @@ import { nodeClock } from '../../src/doors/node-clock.ts';
 
 const clock = nodeClock();
 
-describe('the machine clock', () => {
-  it('calls back no earlier than asked, by its own now', async () => {
+describe('nodeClock', () => {
+  it('never fires a timer early, as measured by now()', async () => {
     const early: number[] = [];
     const delays = Array.from({ length: 200 }, (_, i) => 1 + (i % 40) / 4);
     await Promise.all(
@@ -22,7 +22,7 @@ describe('the machine clock', () => {
     expect(early).toEqual([]);
   });
 
-  it('does not call back for a cleared timer, and clearing again is a no-op', async () => {
+  it('does not fire a cleared timer, and clearing it again is a no-op', async () => {
     let called = false;
     const cleared = clock.setTimer(1, () => {
       called = true;
@@ -33,7 +33,7 @@ describe('the machine clock', () => {
     expect(called).toBe(false);
   });
 
-  it('does not fire at once for a delay beyond what the machine counts', async () => {
+  it('does not fire immediately if the delay exceeds the setTimeout maximum', async () => {
     let called = false;
     const far = clock.setTimer(2 ** 31 + 1000, () => {
       called = true;
@@ -43,7 +43,7 @@ describe('the machine clock', () => {
     clock.clearTimer(far);
   });
 
-  it('asks Node for no negative time where the process stood still while it set a timer', () => {
+  it('does not pass a negative delay to setTimeout if the process pauses while setting a timer', () => {
     onTestFinished(() => {
       vi.restoreAllMocks();
     });
@@ -53,12 +53,12 @@ describe('the machine clock', () => {
     expect(asked.mock.calls.map(([, delayMs]) => delayMs)).toEqual([0]);
   });
 
-  it('refuses a delay that is no number', () => {
+  it('refuses a delay that is not finite', () => {
     expect(() => clock.setTimer(Number.NaN, () => {})).toThrow(/delayMs must be a finite number .* got NaN/);
     expect(() => clock.setTimer(Number.POSITIVE_INFINITY, () => {})).toThrow(RangeError);
   });
 
-  it('ends a turn after its promises and next ticks', async () => {
+  it('runs an endOfTurn callback after pending microtasks and nextTick callbacks', async () => {
     const order: string[] = [];
     await new Promise<void>((resolve) => {
       clock.endOfTurn(() => {
@@ -75,7 +75,7 @@ describe('the machine clock', () => {
     expect(order.at(-1)).toBe('end');
   });
 
-  it('tells a wall time of this century and a now that never goes back', () => {
+  it('returns a plausible wall time, and a now() that does not decrease', () => {
     expect(clock.wall()).toBeGreaterThan(Date.UTC(2024, 0));
     const first = clock.now();
     expect(clock.now()).toBeGreaterThanOrEqual(first);

@@ -17,7 +17,7 @@ async function open(folder = 'shard'): Promise<Database> {
   return database;
 }
 
-/** As the level backend writes. */
+/** The write options that the level backend uses. */
 const synced: AbstractBatchOptions<Uint8Array, Uint8Array> & { sync: boolean } = { sync: true };
 const key = (...bytes: number[]): Uint8Array => Uint8Array.from(bytes);
 
@@ -29,8 +29,8 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-describe("the machine's LevelDB", () => {
-  it('keeps bytes as they are, ordered by their unsigned bytes, for the next opener', async () => {
+describe('nodeOpenDatabase', () => {
+  it('preserves binary keys and values across a reopen, in unsigned byte order', async () => {
     const database = await open();
     const keys = [key(0xff), key(0x61, 0, 2), key(0x61, 0, 1), key(0x80), key(0x61)];
     const puts = keys.map((k) => ({ type: 'put', key: k, value: Uint8Array.from([...k, 0, 255]) }) as const);
@@ -45,7 +45,7 @@ describe("the machine's LevelDB", () => {
     expect(found).toEqual(['61 6100ff', '610001 61000100ff', '610002 61000200ff', '80 8000ff', 'ff ff00ff']);
   });
 
-  it('clears from one key to before another, and tells of nothing where nothing is', async () => {
+  it('clears a half-open key range, and returns undefined for a cleared key', async () => {
     const database = await open();
     const puts = [1, 2, 3, 4].map((n) => ({ type: 'put', key: key(n), value: key(n) }) as const);
     await database.batch(puts, synced);
@@ -55,7 +55,7 @@ describe("the machine's LevelDB", () => {
     expect((await database.keys().all()).map((k) => k[0])).toEqual([1, 4]);
   });
 
-  it('does not open twice, nor where a file is, and says which it was', async () => {
+  it('refuses to open a database that is already open (LEVEL_LOCKED), or a path below a file', async () => {
     const database = await open();
     await expect(openDatabase(join(directory, 'shard')).open()).rejects.toMatchObject({
       code: 'LEVEL_DATABASE_NOT_OPEN',
@@ -68,12 +68,12 @@ describe("the machine's LevelDB", () => {
   });
 });
 
-it('fails a read of a table that was cut short, where LevelDB alone would end the process', async () => {
+it('a read of a truncated LevelDB table fails with LEVEL_CORRUPTION instead of crashing the process', async () => {
   const database = await open();
   const large = (n: number) =>
     ({ type: 'put', key: key(0x61, n), value: new Uint8Array(200_000).fill(n) }) as const;
   for (let n = 1; n <= 50; n += 1) await database.batch([large(n)], synced);
-  // All are mapped from here on.
+  // Reading every value makes LevelDB memory-map all its tables.
   expect(await database.values().all()).toHaveLength(50);
   const folder = join(directory, 'shard');
   for (const name of await readdir(folder))

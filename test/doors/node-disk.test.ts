@@ -19,8 +19,8 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-describe("the machine's disk", () => {
-  it('appends at the end, writes in place, reads up to the end, and cuts', async () => {
+describe('nodeDisk', () => {
+  it('appends, overwrites, reads up to the end of the file, and truncates', async () => {
     const file = await disk.open(at('f'), { create: true });
     await file.append(Buffer.from('hello'));
     await file.append(Buffer.from(' world'));
@@ -36,21 +36,21 @@ describe("the machine's disk", () => {
     expect(await readFile(at('f'), 'utf8')).toBe('Jell!');
   });
 
-  it('reads up to the end also where more is asked for than Node gives at once', async () => {
+  it("reads to the end of the file when the requested length exceeds Node's 2 GiB limit", async () => {
     await writeFile(at('f'), 'all there is');
     const file = await disk.open(at('f'));
     expect(Buffer.from(await file.read(0, 2 ** 31)).toString()).toBe('all there is');
     await file.close();
   });
 
-  it('tells how much room its file system has', async () => {
+  it('reports the free and total space of the file system', async () => {
     const { freeBytes, totalBytes } = await disk.space(directory);
     expect(freeBytes).toBeGreaterThan(0);
     expect(totalBytes).toBeGreaterThanOrEqual(freeBytes);
     await expect(disk.space(at('missing'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('appends behind what another handle left, and after a gap that it wrote', async () => {
+  it('appends after existing content, and after a write that left a gap', async () => {
     await writeFile(at('f'), 'abc');
     const file = await disk.open(at('f'));
     await file.append(Buffer.from('d'));
@@ -60,14 +60,14 @@ describe("the machine's disk", () => {
     expect(await readFile(at('f'), 'utf8')).toBe('abcd\0\0gh');
   });
 
-  it('makes no file unasked, and none twice when it is to be new', async () => {
+  it('creates a file only with `create`, and refuses an existing file with `exclusive`', async () => {
     await expect(disk.open(at('f'))).rejects.toMatchObject({ code: 'ENOENT' });
     await (await disk.open(at('f'), { create: true, exclusive: true })).close();
     const again = disk.open(at('f'), { create: true, exclusive: true });
     await expect(again).rejects.toMatchObject({ code: 'EEXIST' });
   });
 
-  it('lists names sorted by code unit, renames over what is there, and removes', async () => {
+  it('lists names sorted by code unit, renames over an existing file, and removes files', async () => {
     await disk.makeDirectory(at('sub', 'b', 'c'));
     await disk.makeDirectory(at('sub', 'b', 'c'));
     for (const name of ['z', 'B', 'a', '10', '9'])
@@ -82,7 +82,7 @@ describe("the machine's disk", () => {
     await expect(disk.list(at('none'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('renames a folder with all that is in it, onto nothing or an empty one, and removes empty ones', async () => {
+  it('renames a directory onto an empty one but not a non-empty one, and removes only empty directories', async () => {
     await disk.makeDirectory(at('a', 'b'));
     await writeFile(at('a', 'b', 'f'), 'content');
     await disk.makeDirectory(at('empty'));
@@ -96,7 +96,7 @@ describe("the machine's disk", () => {
     await expect(disk.list(at('empty', 'b', 'f'))).rejects.toMatchObject({ code: 'ENOTDIR' });
   });
 
-  it('opens for reading what may only be read, and changes nothing through it', async () => {
+  it('opens a read-only file with `readOnly`, and rejects writes to it', async () => {
     await writeFile(at('f'), 'kept', { mode: 0o400 });
     const file = await disk.open(at('f'), { readOnly: true });
     expect(Buffer.from(await file.read(0, 9)).toString()).toBe('kept');
@@ -105,15 +105,15 @@ describe("the machine's disk", () => {
     expect(await readFile(at('f'), 'utf8')).toBe('kept');
   });
 
-  it('refuses a folder where a file is', async () => {
+  it('rejects with ENOTDIR when a file is used as a directory', async () => {
     await writeFile(at('f'), '');
     await expect(disk.makeDirectory(at('f', 'g'))).rejects.toMatchObject({ code: 'ENOTDIR' });
     await expect(disk.lock(at('f'))).rejects.toMatchObject({ code: 'ENOTDIR' });
   });
 });
 
-describe("a folder's lock", () => {
-  it('has one holder at a time, in this process too', async () => {
+describe('a directory lock', () => {
+  it('has one holder at a time, even within one process', async () => {
     const lock = await disk.lock(directory);
     await expect(disk.lock(directory)).rejects.toMatchObject({ code: 'ELOCKED' });
     await expect(nodeDisk().lock(directory)).rejects.toMatchObject({ code: 'ELOCKED' });
@@ -121,7 +121,7 @@ describe("a folder's lock", () => {
     await (await disk.lock(directory)).release();
   });
 
-  it('can be taken although all that LevelDB keeps beside it is damaged', async () => {
+  it('can be acquired when all other files of its LevelDB database are damaged', async () => {
     await (await disk.lock(directory)).release();
     for (const name of await disk.list(at('lock'))) {
       if (name !== 'LOCK') await writeFile(at('lock', name), 'no database at all');
@@ -131,13 +131,13 @@ describe("a folder's lock", () => {
     await lock.release();
   });
 
-  it('can be taken although the file that names the others names one that is not there', async () => {
+  it('can be acquired when its CURRENT file names a missing manifest', async () => {
     await (await disk.lock(directory)).release();
     await writeFile(at('lock', 'CURRENT'), 'MANIFEST-999999\n');
     await (await disk.lock(directory)).release();
   });
 
-  it('can be taken without a change to any file, and keeps everybody else out', async () => {
+  it('with `unchanged` modifies no file, and still excludes this and other processes', async () => {
     await (await disk.lock(directory)).release();
     const before = await contents(at('lock'));
     const lock = await disk.lock(directory, { unchanged: true });
@@ -147,12 +147,12 @@ describe("a folder's lock", () => {
     expect(other.said).toBe('LEVEL_LOCKED');
     await lock.release();
     await lock.release();
-    // The other process has gone through LevelDB's opening, which renames its own trace before it asks for the lock.
+    // Ignore the info log, which LevelDB rotated in the other process before it tried to take the lock.
     expect(withoutTrace(await contents(at('lock')))).toEqual(withoutTrace(before));
     await (await disk.lock(directory)).release();
   });
 
-  it('held by another process or by this one is refused without a change to any file', async () => {
+  it('with `unchanged` is refused, without modifying any file, while another process or this one holds the lock', async () => {
     const other = await otherHolder();
     expect(other.said).toBe('holds');
     const before = await contents(at('lock'));
@@ -168,7 +168,7 @@ describe("a folder's lock", () => {
     await lock.release();
   });
 
-  it('of a folder that nobody ever locked makes no file, and tells when somebody came meanwhile', async () => {
+  it('with `unchanged` creates no file in a never-locked directory, and release rejects if another process locked it meanwhile', async () => {
     const lock = await disk.lock(directory, { unchanged: true });
     expect(await disk.list(directory)).toEqual([]);
     await lock.release();
@@ -180,7 +180,7 @@ describe("a folder's lock", () => {
     await once(other.process, 'exit');
   });
 
-  /** Another process that opens the lock, and stays. */
+  /** Starts a child process that tries to take the lock and keeps running. */
   async function otherHolder(): Promise<{ process: ChildProcess; said: string }> {
     const program = `
       const { Level } = require('level');
@@ -195,7 +195,7 @@ describe("a folder's lock", () => {
 
   async function contents(folder: string): Promise<Record<string, string>> {
     const found: Record<string, string> = {};
-    // The lock itself is not read: to close any handle of it would let go of it.
+    // Skip the LOCK file: closing any descriptor of it would release the POSIX lock.
     for (const name of await disk.list(folder)) {
       if (name !== 'LOCK') found[name] = await readFile(join(folder, name), 'hex');
     }

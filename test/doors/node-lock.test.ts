@@ -4,13 +4,16 @@ import { asRefusal } from '../../src/storage/disk/as-refusal.ts';
 
 const LOCK = 'lock /data/lock/LOCK:';
 
-/** As abstract-level wraps what LevelDB says, which has one code for every lock that it does not get. */
+/**
+ * Builds a LevelDB error as abstract-level wraps it. LevelDB uses LEVEL_LOCKED for every failure to get a
+ * lock.
+ */
 const refused = (message: string, code = 'LEVEL_LOCKED'): Error =>
   new Error('Database failed to open', {
     cause: Object.assign(new Error(`IO error: ${message}`), { code }),
   });
 
-describe('a lock that LevelDB does not get', () => {
+describe('lockError', () => {
   test.each([
     [`${LOCK} Resource temporarily unavailable`, 'ELOCKED', 'in-use'],
     [`${LOCK} Permission denied`, 'ELOCKED', 'in-use'],
@@ -19,13 +22,13 @@ describe('a lock that LevelDB does not get', () => {
     [`${LOCK} Operation not supported`, 'ENOTSUP', 'not-writable'],
     [`${LOCK} Function not implemented`, 'ENOSYS', 'not-writable'],
     [`${LOCK} Input/output error`, 'EIO', 'not-writable'],
-  ])('is in use only where somebody holds it: %s', (message, code, reason) => {
+  ])('reports ELOCKED only if the lock has another holder: %s', (message, code, reason) => {
     const error = lockError('/data', refused(message));
     expect(error).toMatchObject({ code, message: expect.stringContaining('/data') });
     expect(asRefusal('/data', error)).toMatchObject({ reason });
   });
 
-  test('for want of permission to open its file is not in use', () => {
+  test('reports EACCES, not ELOCKED, if the lock file cannot be opened for lack of permission', () => {
     const error = lockError('/data', refused('/data/lock/LOCK: Permission denied', 'LEVEL_IO_ERROR'));
     expect(error).toMatchObject({ code: 'EACCES' });
   });

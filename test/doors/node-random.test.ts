@@ -5,8 +5,8 @@ import { nodeRandom } from '../../src/doors/node-random.ts';
 const random = nodeRandom();
 const safe = fc.maxSafeInteger();
 
-describe('the machine randomness', () => {
-  it('stays within its bounds, however wide or negative', () => {
+describe('nodeRandom', () => {
+  it('returns integers within the bounds, even for very wide or negative ranges', () => {
     fc.assert(
       fc.property(safe, safe, (a, b) => {
         fc.pre(a !== b);
@@ -21,24 +21,25 @@ describe('the machine randomness', () => {
     );
   });
 
-  it('draws the only value of a range of one', () => {
+  it('returns the only value of a single-value range', () => {
     expect(random.integer(7, 8)).toBe(7);
     expect(random.integer(Number.MIN_SAFE_INTEGER, Number.MIN_SAFE_INTEGER + 1)).toBe(
       Number.MIN_SAFE_INTEGER,
     );
   });
 
-  it('draws every value of a small range about equally often', () => {
+  it('returns each value of a small range about equally often', () => {
     const counts = [0, 0, 0, 0, 0, 0, 0];
     for (let i = 0; i < 70_000; i += 1) {
       const drawn = random.integer(0, counts.length);
       counts[drawn] = (counts[drawn] ?? 0) + 1;
     }
-    // Each expects 10,000 with a deviation of 93; eight deviations are missed once in 10^14 runs.
+    // Each count has mean 10,000 and standard deviation 93. An error of eight deviations occurs once in 10^14
+    // runs.
     for (const count of counts) expect(Math.abs(count - 10_000)).toBeLessThan(750);
   });
 
-  it('refuses an empty range and bounds that are no safe integers', () => {
+  it('refuses an empty range, and bounds that are not safe integers', () => {
     for (const [from, to] of [
       [5, 5],
       [6, 5],
@@ -46,11 +47,13 @@ describe('the machine randomness', () => {
       [0, 2 ** 53],
       [Number.NaN, 1],
     ] as const) {
-      expect(() => random.integer(from, to), `${from}..${to}`).toThrow(/needs safe integers from < to/);
+      expect(() => random.integer(from, to), `${from}..${to}`).toThrow(
+        /requires safe integers with from < to/,
+      );
     }
   });
 
-  it('gives as many bytes as asked, and others each time', () => {
+  it('returns the requested number of bytes, different on each call', () => {
     expect(random.bytes(0).length).toBe(0);
     const [a, b] = [random.bytes(16), random.bytes(16)];
     expect(a.length).toBe(16);

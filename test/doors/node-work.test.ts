@@ -9,33 +9,33 @@ const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 const formats: [string, Compressor][] = [['gzip', work.gzip]];
 if (work.zstd !== null) formats.push(['zstd', work.zstd]);
 
-/** On the calling thread, and on another one. */
+/** A small input is processed on the calling thread, and a large one in the thread pool. */
 const sizes = { small: 10_000, large: 200_000 };
 
-describe.each(formats)("the machine's %s", (_, { compress, decompress }) => {
-  it.each(Object.entries(sizes))(
-    'compresses, and gives back what it compressed: %s',
-    async (_size, bytes) => {
-      const data = Buffer.alloc(bytes, 'a line like many others\n');
-      const compressed = await compress(data);
-      expect(compressed.length).toBeLessThan(data.length / 10);
-      expect(Buffer.from(await decompress(compressed, data.length)).equals(data)).toBe(true);
-    },
-  );
+describe.each(formats)('the %s compressor', (_, { compress, decompress }) => {
+  it.each(Object.entries(sizes))('shrinks repetitive data and restores it: %s', async (_size, bytes) => {
+    const data = Buffer.alloc(bytes, 'a line like many others\n');
+    const compressed = await compress(data);
+    expect(compressed.length).toBeLessThan(data.length / 10);
+    expect(Buffer.from(await decompress(compressed, data.length)).equals(data)).toBe(true);
+  });
 
-  it('takes nothing, and what cannot be compressed', async () => {
+  it('round-trips empty and incompressible data', async () => {
     expect(await decompress(await compress(new Uint8Array(0)), 0)).toHaveLength(0);
     const noise = randomBytes(100_000);
     expect(Buffer.from(await decompress(await compress(noise), noise.length)).equals(noise)).toBe(true);
   });
 
-  it.each(Object.entries(sizes))('refuses another length, by one byte: %s', async (_size, bytes) => {
-    const compressed = await compress(Buffer.alloc(bytes, 'a line like many others\n'));
-    await expect(decompress(compressed, bytes - 1)).rejects.toMatchObject({ code: 'ERR_BUFFER_TOO_LARGE' });
-    await expect(decompress(compressed, bytes + 1)).rejects.toMatchObject({ code: 'Z_DATA_ERROR' });
-  });
+  it.each(Object.entries(sizes))(
+    'rejects decompression if the expected length is off by one byte: %s',
+    async (_size, bytes) => {
+      const compressed = await compress(Buffer.alloc(bytes, 'a line like many others\n'));
+      await expect(decompress(compressed, bytes - 1)).rejects.toMatchObject({ code: 'ERR_BUFFER_TOO_LARGE' });
+      await expect(decompress(compressed, bytes + 1)).rejects.toMatchObject({ code: 'Z_DATA_ERROR' });
+    },
+  );
 
-  it('never takes damaged data for something else', async () => {
+  it('never returns wrong data for corrupted or truncated input', async () => {
     const data = Buffer.alloc(10_000, 'a line like many others\n');
     const compressed = Buffer.from(await compress(data));
     const givesNothingElse = async (damaged: Buffer, what: string): Promise<void> => {
@@ -55,7 +55,7 @@ describe.each(formats)("the machine's %s", (_, { compress, decompress }) => {
 });
 
 describe('zstd', () => {
-  it('is there where Node has it, and nowhere else', () => {
+  it('is available exactly on the Node versions that support it', () => {
     const has = major >= 24 || (major === 23 && minor >= 8) || (major === 22 && minor >= 15);
     expect(work.zstd !== null).toBe(has);
   });

@@ -23,7 +23,7 @@ function observing(all: readonly Observed[]): HistogramValue {
   return histogram.value();
 }
 
-/** As the definition has it: for each bound, count who is at most that. */
+/** A reference implementation: for each bound, counts the observations that do not exceed it. */
 function naive(all: readonly Observed[]): HistogramValue {
   const counted = (keep: (seconds: number) => boolean): number =>
     all.filter(({ ms }) => keep(ms / 1000)).reduce((count, { times }) => count + times, 0);
@@ -35,7 +35,7 @@ function naive(all: readonly Observed[]): HistogramValue {
 }
 
 describe('a histogram', () => {
-  it('counts as its definition does', () => {
+  it('matches a naive reference implementation', () => {
     fc.assert(
       fc.property(observations, (all) => {
         const { sum, ...rest } = observing(all);
@@ -47,7 +47,7 @@ describe('a histogram', () => {
     );
   });
 
-  it('has bounds that rise, and a bound belongs to its bucket', () => {
+  it('has increasing, inclusive bucket bounds', () => {
     expect([...bucketBounds].sort((a, b) => a - b)).toEqual(bucketBounds);
     expect(observing([{ ms: 0.1, times: 1 }]).buckets[0]).toEqual({ le: 0.0001, count: 1 });
     expect(observing([{ ms: 0.100_001, times: 1 }]).buckets.slice(0, 2)).toEqual([
@@ -56,7 +56,7 @@ describe('a histogram', () => {
     ]);
   });
 
-  it('counts what lies above every bound, and a clock that went back as no time', () => {
+  it('counts durations above the last bound, and counts negative and NaN durations as zero', () => {
     const { count, sum, buckets } = observing([
       { ms: 1_000_000, times: 2 },
       { ms: -5, times: 1 },
@@ -65,7 +65,7 @@ describe('a histogram', () => {
     expect([count, sum, buckets[0]?.count, buckets.at(-1)?.count]).toEqual([4, 2000, 2, 2]);
   });
 
-  it('is plain data, and a later observation does not change it', () => {
+  it('returns a plain-data snapshot that later observations do not change', () => {
     const histogram = new Histogram();
     const before = histogram.value();
     histogram.observe(1);
@@ -73,7 +73,7 @@ describe('a histogram', () => {
     expect(JSON.parse(JSON.stringify(histogram.value()))).toEqual(histogram.value());
   });
 
-  it('adds up with another to what one of both would be', () => {
+  it('can be merged with another, giving the histogram of all their observations', () => {
     fc.assert(
       fc.property(observations, observations, (one, other) => {
         const { sum, ...rest } = sumOf(observing(one), observing(other));
