@@ -3,10 +3,10 @@ import type { LogHole } from './contract.ts';
 import { mistakeInOrder } from './write-mistake.ts';
 
 /**
- * What makes a repair one that no correct caller hands over; null when nothing does. The last of the entries is
- * one that is missing.
+ * Validates entries that are meant to fill the end of a hole. Returns a description of the problem, or null
+ * if they are valid. The last entry must lie within the hole.
  *
- * @param termBefore - that of the entry before the hole.
+ * @param termBefore - The term of the entry before the hole.
  */
 export function mistakeInRepair(
   entries: readonly Entry[],

@@ -1,29 +1,35 @@
 import type { Entry, Index, Term } from '../raft/log/entry.ts';
 import type { LogPosition, WriteRequest } from './contract.ts';
 
-/** A log as it will be once everything handed over before is written. */
+/** The state that a log will have once all previously submitted writes are done. */
 export interface LogOutline {
-  /** Of the hard state. */
+  /** The term of the hard state. */
   readonly ownTerm: Term;
   readonly floorIndex: Index;
   readonly lastIndex: Index;
-  /** null below the floor and beyond the end. */
+  /**
+   * Returns the term at an index, or null if the index is below the floor (compaction point) or beyond the
+   * end.
+   */
   termAt(index: Index): Term | null;
 }
 
 /**
- * What makes a write one that no correct caller hands over; null when nothing does. It is caught before
- * it reaches a disk, where it would later look like damage: entries that do not continue the log, terms
- * that go back, or a term ahead of the hard state, which then seems lost.
+ * Validates a write request against the log. Returns a description of the problem, or null if the write is
+ * valid.
+ *
+ * An invalid write must be caught before it reaches the disk, where it would later look like damage. Examples
+ * are entries that do not continue the log, decreasing terms, and a term above that of the hard state, which
+ * would make the hard state seem lost.
  */
 export function mistakeIn(request: WriteRequest, log: LogOutline): string | null {
   const { hardState, cutFrom, entries, floor } = request;
   const { floorIndex, lastIndex } = log;
   if (cutFrom !== undefined && (cutFrom > lastIndex + 1 || cutFrom <= floorIndex)) {
-    return `a cut from ${cutFrom}, in a log of entries ${floorIndex + 1} to ${lastIndex}`;
+    return `cannot truncate from index ${cutFrom} in a log of entries ${floorIndex + 1} to ${lastIndex}`;
   }
   if (hardState !== undefined && hardState.term < log.ownTerm) {
-    return `the hard state goes back from term ${log.ownTerm} to ${hardState.term}`;
+    return `the term of the hard state decreases from ${log.ownTerm} to ${hardState.term}`;
   }
   const before = cutFrom === undefined ? lastIndex : cutFrom - 1;
   const after = { index: before, term: log.termAt(before) ?? 0 };
@@ -31,11 +37,15 @@ export function mistakeIn(request: WriteRequest, log: LogOutline): string | null
   if (mistake !== null) return mistake;
   const { index, term } = entries.at(-1) ?? after;
   const ownTerm = hardState?.term ?? log.ownTerm;
-  if (term > ownTerm) return `entry ${index} is of term ${term}, ahead of the hard state's ${ownTerm}`;
+  if (term > ownTerm)
+    return `entry ${index} has term ${term}, which is higher than the hard state's term ${ownTerm}`;
   return floor === undefined ? null : mistakeInFloor(floor, ownTerm, log);
 }
 
-/** Entries of a log are consecutive, and their terms never fall (paper 5.3). null when these may follow that one. */
+/**
+ * Checks that entries follow `after` with consecutive indexes and non-decreasing terms (paper 5.3). Returns a
+ * description of the problem, or null.
+ */
 export function mistakeInOrder(entries: readonly Entry[], after: LogPosition): string | null {
   let { index, term } = after;
   for (const entry of entries) {
@@ -45,11 +55,14 @@ export function mistakeInOrder(entries: readonly Entry[], after: LogPosition): s
   return null;
 }
 
-/** Apart from the loop, where V8 would make a text of each index beforehand. */
+/**
+ * Builds the error message outside the validation loop, where V8 would otherwise convert every index to a
+ * string in advance.
+ */
 function outOfOrder(entry: Entry, { index, term }: LogPosition): string {
   return entry.index === index + 1
-    ? `entry ${entry.index} of term ${entry.term} follows one of term ${term}`
-    : `entry ${entry.index} was handed over where ${index + 1} follows`;
+    ? `entry ${entry.index} of term ${entry.term} follows an entry of term ${term}`
+    : `entry ${entry.index} was submitted where entry ${index + 1} was expected`;
 }
 
 function mistakeInFloor(
@@ -58,11 +71,12 @@ function mistakeInFloor(
   log: LogOutline,
 ): string | null {
   const { floorIndex } = log;
-  if (floor.index < floorIndex) return `the floor goes back from ${floorIndex} to ${floor.index}`;
+  if (floor.index < floorIndex)
+    return `the compaction point moves backwards from ${floorIndex} to ${floor.index}`;
   const known = log.termAt(floorIndex);
   if (floor.index === floorIndex && floor.term !== known) {
-    return `the floor at ${floorIndex} changes from term ${known} to ${floor.term}`;
+    return `the compaction point at ${floorIndex} changes from term ${known} to ${floor.term}`;
   }
   if (floor.term <= ownTerm) return null;
-  return `the floor is of term ${floor.term}, ahead of the hard state's ${ownTerm}`;
+  return `the compaction point has term ${floor.term}, which is higher than the hard state's term ${ownTerm}`;
 }

@@ -28,8 +28,8 @@ for (const backend of ['files', 'level'] as const) {
   }
 }
 
-describe('the codec zstd', () => {
-  it('conforms, above, or is refused by a Node without it', () => {
+describe('the zstd codec option', () => {
+  it('is accepted if this Node has zstd, and refused otherwise', () => {
     const make = () => fileStorage({ directory: '/nowhere', codec: 'zstd' });
     if (zstdIsHere) expect(make).not.toThrow();
     else expect(make).toThrow(/"zstd" needs Node 22.15, 23.8, or 24 and later; this Node does not have it/);

@@ -11,13 +11,13 @@ const backends = ['files', 'level'] as const;
 const formats = (await readdir(fixtures)).filter((name) => name.startsWith('format-'));
 const current = `format-${FORMAT_VERSION}`;
 
-// MAKE_GOLDEN=1 npx vitest run test/storage/golden.test.ts makes the directories of a new format. Those that are there
-// stay as they are: a released version wrote them.
+// `MAKE_GOLDEN=1 npx vitest run test/storage/golden.test.ts` creates the fixture directories for a new
+// format. Existing ones are never regenerated, because a released version wrote them.
 if (process.env.MAKE_GOLDEN === '1' && !formats.includes(current)) {
   for (const backend of backends) {
     const directory = join(fixtures, current, backend);
     await writeReplicaContent(directory, { backend });
-    // Made anew when they are missing, and other each time.
+    // The lock and LevelDB's own log files differ on every run, and are recreated when missing.
     await rm(join(directory, 'lock'), { recursive: true });
     for (const shard of (await readdir(directory)).filter((name) => name.startsWith('shard-'))) {
       for (const trace of ['LOG', 'LOG.old']) await rm(join(directory, shard, trace), { force: true });
@@ -35,12 +35,12 @@ async function copyOf(directory: string): Promise<string> {
   return join(folder, 'n1');
 }
 
-it('there is a directory of the present format', () => {
+it('a golden directory exists for the current storage format', () => {
   expect(formats).toContain(current);
 });
 
 it.each(backends)(
-  'holds what it was meant to hold: entries, a cut, a floor, a vote, a snapshot (%s)',
+  'the golden fixture covers entries, a truncation, a compaction point, a vote and a snapshot (%s)',
   async (backend) => {
     const text = await readFile(join(fixtures, 'format-2', `${backend}.json`), 'utf8');
     const { orders, users, votes } = JSON.parse(text).groups;
@@ -70,9 +70,9 @@ it.each(backends)(
   },
 );
 
-describe.each(formats)('a directory of %s', (format) => {
+describe.each(formats)('the golden directory of %s', (format) => {
   it.each(backends)(
-    'opens, and every entry, term, vote, floor and snapshot is there (%s)',
+    'opens with all its entries, terms, votes, compaction points and snapshots (%s)',
     async (backend) => {
       const expected: unknown = JSON.parse(await readFile(join(fixtures, format, `${backend}.json`), 'utf8'));
       const directory = await copyOf(join(fixtures, format, backend));

@@ -7,13 +7,14 @@ import { expect, it, onTestFinished } from 'vitest';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-it('the storage of docs/storage.md passes the conformance suite, as its readers run it', async () => {
+it('the example storage in docs/storage.md passes the conformance suite when run as shown', async () => {
   const text = await readFile(join(root, 'docs/storage.md'), 'utf8');
   const programs = [...text.matchAll(/```js\n([\s\S]*?)```/g)].map(([, program = '']) => program);
   const [storage, suite, ...others] = programs;
-  if (storage === undefined || suite === undefined) throw new Error('the page has no storage and no suite');
+  if (storage === undefined || suite === undefined)
+    throw new Error('docs/storage.md lacks the example storage or its test suite');
   expect(others).toEqual([]);
-  // Below the package, so that they import `kontiki` as users of the built package do.
+  // Create the folder inside the package, so that the examples import `kontiki` as its users do.
   const directory = await mkdtemp(join(root, 'dist', 'own-storage-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   await writeFile(join(directory, 'one-file-storage.mjs'), storage);

@@ -7,36 +7,44 @@ import { type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
 
 export interface RestoreOptions {
-  /** The file that `node.backup()` was written to. It is only read. */
+  /** The path of a file written by `node.backup()`. It is not modified. */
   readonly backup: string;
-  /** Where the directories of the members are made, one each, by their ids. Not there yet, or empty; the folder above it is. */
+  /**
+   * The folder in which one directory per member is created, named by member id. It must be empty or not
+   * exist yet, and its parent must exist.
+   */
   readonly out: string;
-  /** The members of the new cluster: these, and no others. */
+  /** The complete list of the new cluster's members. */
   readonly members: readonly NewMember[];
-  /** As `fileStorage` will be given it when the members are started. Default `files`. */
+  /** The `backend` option with which the members will later call `fileStorage`. Default `files`. */
   readonly backend?: 'files' | 'level' | undefined;
-  /** As `fileStorage` will be given it when the members are started. Default 1, at most 64. */
+  /** The `shards` option with which the members will later call `fileStorage`. Default 1, at most 64. */
   readonly shards?: number | undefined;
-  /** Ends it early; nothing is left then. */
+  /** Aborts the restore, leaving nothing behind. */
   readonly signal?: AbortSignal | undefined;
-  /** The machine's own by default; a simulation brings its own. */
+  /**
+   * The platform interfaces (clock, disk and so on). Defaults to the real ones; a simulation supplies its
+   * own.
+   */
   readonly doors?: StorageDoors | undefined;
 }
 
 export interface RestoredCluster extends NewCluster {
-  /** What the backup said of itself. */
+  /** The header of the backup that was restored. */
   readonly backup: BackupHeader;
 }
 
 /**
- * Makes a new cluster from a backup: verifies all of it, then writes one fresh directory `<out>/<id>` for each member,
- * with the snapshot, a new cluster id, new incarnations, and a configuration of exactly these members. Start
- * each replica on its directory as ever; whatever it is given as `bootstrap` is ignored, since it is not empty.
+ * Creates a new cluster from a backup. It verifies the whole backup, then writes a new directory `<out>/<id>`
+ * for each member, with the snapshot, a new cluster id, new incarnations, and a configuration of exactly
+ * these members. Start each replica on its directory as usual; its `bootstrap` option is ignored, because the
+ * directory is not empty.
  *
- * All directories appear together, once everything in them is durable, or none does.
+ * All directories appear together once their content is durable, or none does.
  *
- * @throws RecoveryRefused: `wrong-options`, `target-exists`, `unreadable`, `not-a-backup`, `other-version`, `damaged`.
- * @throws the signal's reason; StorageRefused, StorageFailed and errors of the disk. Nothing is left then.
+ * @throws RecoveryRefused: `wrong-options`, `target-exists`, `unreadable`, `not-a-backup`, `other-version`,
+ *   `damaged`.
+ * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredCluster> {
   const { backup: path, out, members, backend = 'files', shards = 1, signal } = options;

@@ -7,8 +7,8 @@ import { namesIn } from './folder-tree.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';
 
 /**
- * The small records that are kept twice, so that one of them may be damaged and nothing is lost: which are. A record
- * takes one sector, so hardly any crash leaves half of one.
+ * Reports missing or damaged copies of the hard states and durability watermarks. Each is stored twice, so
+ * losing one copy loses no data. A record fits in one sector, so a crash almost never tears one.
  */
 export async function findingsInSlots(stopped: StoppedDirectory): Promise<Finding[]> {
   const names = (await namesIn(stopped.disk, stopped.directory)) ?? [];
@@ -39,7 +39,10 @@ async function findingsInHardStates(stopped: StoppedDirectory): Promise<Finding[
   return findings;
 }
 
-/** Number 1 is written to both files before number 2 is written to either. */
+/**
+ * Whether a blank slot must once have held a record. Update 1 is written to both files before update 2 is
+ * written to either.
+ */
 function isGone(slot: DecodedRecord | undefined, other: DecodedRecord | undefined): boolean {
   if (slot !== undefined && slot.kind !== 'blank') return false;
   return other?.kind === 'value' && (other.value as { readonly number: number }).number > 1;
@@ -50,17 +53,15 @@ async function findingsInMarks(stopped: StoppedDirectory): Promise<Finding[]> {
   return slots.flatMap((slot, place) => {
     if (slot.kind !== 'invalid') return [];
     const other = slots[place % 2 === 0 ? place + 1 : place - 1];
-    return [
-      lostCopy('mark', `what it says in slot ${place} of how far the log was durable is damaged`, other),
-    ];
+    return [lostCopy('mark', `the durability watermark in slot ${place} is damaged`, other)];
   });
 }
 
 function lostCopy(file: string, what: string, other: DecodedRecord | undefined): Finding {
   if (other?.kind !== 'value')
-    return { kind: 'damage', file, what: `${file}: ${what}, and there is no other` };
+    return { kind: 'damage', file, what: `${file}: ${what}, and there is no other copy` };
   const { group } = other.value as { readonly group: GroupId };
-  return { kind: 'damage', file, group, what: `${file}: ${what}; the other one is whole, and is used` };
+  return { kind: 'damage', file, group, what: `${file}: ${what}; the other copy is intact and is used` };
 }
 
 async function slotsOf(stopped: StoppedDirectory, name: string): Promise<readonly DecodedRecord[]> {

@@ -7,25 +7,25 @@ import type { Finding } from './finding.ts';
 import { namesIn } from './folder-tree.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';
 
-/** One snapshot file of a group. */
+/** The result of checking one snapshot file of a group. */
 export interface SnapshotAccount {
-  /** Within the directory. */
+  /** The path of the file, relative to the storage directory. */
   readonly file: string;
   readonly index: Index;
   readonly term: Term;
-  /** Of its content; null when its record cannot be read. */
+  /** The size of the snapshot's content, or null if its metadata record is unreadable. */
   readonly size: number | null;
-  /** Why it is not whole; null when every byte of it is what was written. */
+  /** A description of the damage, or null if the snapshot is intact. */
   readonly damage: string | null;
 }
 
-/** Reads every snapshot of a group to its last byte; in the order of their indexes. */
+/** Reads and verifies every snapshot of a group in full, in index order. */
 export async function accountOfSnapshots(
   stopped: StoppedDirectory,
   group: GroupId,
 ): Promise<{
   readonly snapshots: SnapshotAccount[];
-  /** The newest whole one. */
+  /** The newest intact snapshot, or null if there is none. */
   readonly latest: SnapshotMeta | null;
   readonly findings: Finding[];
 }> {
@@ -43,8 +43,8 @@ export async function accountOfSnapshots(
         group,
         file,
         what: name.endsWith('.new')
-          ? `${file} is left of a snapshot that was not finished`
-          : `${file} is nothing that a replica wrote there, and stays`,
+          ? `${file} is left over from an unfinished snapshot`
+          : `${file} was not written by a replica, and is left in place`,
       });
       continue;
     }

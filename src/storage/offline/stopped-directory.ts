@@ -21,7 +21,7 @@ import { InspectionRefused } from '../errors.ts';
 import { codeOf, copyFolder, namesIn, removeFolder } from './folder-tree.ts';
 import { readOnlyDisk } from './read-only-disk.ts';
 
-/** How a long reading gets on. */
+/** The progress of a long read of a storage directory. */
 export interface Progress {
   readonly doing: string;
   readonly done: number;
@@ -29,35 +29,44 @@ export interface Progress {
 }
 
 export interface ReadingOptions {
-  /** The machine's own, but for simulations. */
+  /** The platform interfaces: the real ones, except in simulations. */
   readonly doors: StorageDoors;
-  /** A folder for copies, not there yet; it is gone afterwards. A LevelDB writes when it is opened. */
+  /**
+   * A temporary folder, which must not exist yet and is deleted afterwards. LevelDB shards are copied there,
+   * because opening a LevelDB modifies it.
+   */
   readonly scratch: string;
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: Progress) => void;
 }
 
-/** A shard as it was found. */
+/** A scanned shard of a stopped replica's directory. */
 export interface StoppedShard {
   readonly number: number;
   readonly backend: Backend;
   readonly found: FoundBlocks;
-  /** Why not all of it can be read; null when it was read. */
+  /** Why some or all of the shard is unreadable, or null if it was read completely. */
   readonly broken: string | null;
 }
 
-/** What the disk shows of one group, and what that means. */
+/** One group's on-disk state, with the recovery verdict on it. */
 export interface JudgedGroup {
   readonly group: GroupId;
   readonly shard: StoppedShard;
-  /** Of blocks and floor alone; a snapshot may make up for what is missing, or be missing itself. */
+  /**
+   * The verdict based on the blocks and the compaction point only. A snapshot may still cover missing
+   * entries, or be missing itself.
+   */
   readonly verdict: Verdict;
   readonly records: Records;
   readonly hardState: FoundHardState;
   readonly floor: FloorRecord | null;
 }
 
-/** A directory whose identity is gone, so that nothing in it can be told from another's. */
+/**
+ * A directory whose identity file is missing or damaged. Its other files cannot be verified, because their
+ * checksums are seeded from the identity.
+ */
 export interface NamelessDirectory {
   readonly directory: string;
   readonly identity: null;
@@ -65,10 +74,10 @@ export interface NamelessDirectory {
 }
 
 /**
- * Reads the directory of a stopped replica as opening it would, and changes no byte of it. No replica is started on
- * it meanwhile, if one ever was.
+ * Reads a stopped replica's directory as opening it would, without modifying any data. If a replica has ever
+ * run there, the directory is locked meanwhile so that none can start.
  *
- * @throws InspectionRefused; the signal's reason; errors of the disk.
+ * @throws InspectionRefused, the signal's abort reason, or a disk error.
  */
 export async function withStoppedDirectory<T>(
   directory: string,
@@ -99,7 +108,7 @@ export class StoppedDirectory {
   readonly directory: string;
   readonly identity: IdentityRecord;
   readonly disk: Disk;
-  /** What checksums of this storage begin with. */
+  /** The initial value of this storage's checksums. */
   readonly seed: number;
   readonly shards: StoppedShard[] = [];
   readonly #options: ReadingOptions;
@@ -126,7 +135,7 @@ export class StoppedDirectory {
     }
   }
 
-  /** Of which anything is there, sorted. */
+  /** The groups that have any data on disk, sorted. */
   get groups(): GroupId[] {
     return groupsIn(this.#opened(), this.shards);
   }
@@ -136,19 +145,27 @@ export class StoppedDirectory {
     if (shard === undefined) throw new Error(`there is no shard for group ${group}`);
     const { hardStates } = this.#opened();
     const { records: found, floor } = await readRecords(group, this.#opened(), shard.found);
-    // With none of the two files there is no telling whether it voted.
+    // If both hard-state files are missing, it is unknown whether the replica voted.
     const isLost = !(await HardStateFiles.exist(this.disk, this.directory));
     const hardState: FoundHardState = isLost ? { kind: 'damaged' } : hardStates.find(group);
     const records = { ...found, hardState };
     return { group, shard, verdict: recover(records), records, hardState, floor };
   }
 
-  /** The entries of a block that was found whole. @throws Error when they cannot be read or decoded. */
+  /**
+   * Decodes the entries of a block that the scan found intact.
+   *
+   * @throws Error if they cannot be read or decoded.
+   */
   entriesOf({ backend }: StoppedShard, block: StoredBlock): Promise<Entry[]> {
     return entriesOf(block, { backend, work: this.#options.doors.work });
   }
 
-  /** Before each piece of work. @throws the signal's reason. */
+  /**
+   * Reports progress and checks for cancellation. Call it before each unit of work.
+   *
+   * @throws the signal's abort reason.
+   */
   step(progress: Progress): void {
     this.#options.signal?.throwIfAborted();
     this.#options.onProgress?.(progress);
@@ -166,7 +183,8 @@ export class StoppedDirectory {
     const path = `${this.directory}/${name}`;
     const isThere = (await namesIn(this.disk, path)) !== null;
     const { backend } = this.identity;
-    // A database opens itself as soon as it is made, so not even one of a missing folder is made in the directory.
+    // A LevelDB opens as soon as it is constructed, so it must point into the scratch folder even if the
+    // shard is missing.
     const folder = backend === 'level' ? `${this.#options.scratch}/${name}` : path;
     if (backend === 'level' && isThere) await this.#copy(name, folder);
     const doors = { ...this.#options.doors, disk: this.disk };
@@ -187,10 +205,14 @@ export class StoppedDirectory {
     }
   }
 
-  /** What of a copied database makes it unreadable; null for what a disk or a system did. */
+  /**
+   * Returns the message of an error that shows the copied database to be damaged, or null for a disk or
+   * system error.
+   */
   #whyBroken(error: unknown): string | null {
     const cause = rootOf(error);
-    // Whatever stands in the directory was copied, so what LevelDB does not find is not there.
+    // Every file of the shard was copied, so a file that LevelDB cannot find is missing from the original
+    // too.
     const isDamage = cause.code === 'LEVEL_CORRUPTION' || cause.code === 'LEVEL_IO_ERROR';
     if (!isDamage || /no space left|too many open files/i.test(cause.message)) return null;
     return cause.message;
@@ -204,15 +226,15 @@ export class StoppedDirectory {
       if (!isForWantOfSpace(cause)) throw cause;
       throw new InspectionRefused(
         'no-room',
-        `${this.directory}: LevelDB writes when it is opened, so ${name} is read from a copy, for which there is no ` +
-          `room in ${scratch}. Set TMPDIR to a folder that has room for it.`,
+        `${this.directory}: LevelDB writes when it is opened, so ${name} must be read from a copy, but there is no ` +
+          `space for it in ${scratch}. Set TMPDIR to a folder with enough free space.`,
         { cause },
       );
     }
   }
 
   #opened(): RecordPlaces {
-    if (this.#places === null) throw new Error('the directory is not read yet');
+    if (this.#places === null) throw new Error('the directory has not been read yet');
     return this.#places;
   }
 }
@@ -223,14 +245,14 @@ async function namesOf(disk: Disk, directory: string): Promise<string[]> {
     names = await namesIn(disk, directory);
   } catch (cause) {
     if (codeOf(cause) !== 'ENOTDIR') throw cause;
-    throw notAStorage(`${directory} is a file. Name the directory that fileStorage was given.`);
+    throw notAStorage(`${directory} is a file. Pass the directory that was given to fileStorage.`);
   }
   if (names === null) throw notAStorage(`${directory}: there is no such directory`);
   if (names.length === 0) throw notAStorage(`${directory} is empty: no replica ever ran on it`);
   return names;
 }
 
-/** Text says what is wrong with it. */
+/** Returns the directory's identity, or a string that describes why it is unreadable. */
 async function identityOf(
   disk: Disk,
   directory: string,
@@ -238,7 +260,7 @@ async function identityOf(
 ): Promise<IdentityRecord | string> {
   const found = await readIdentity(disk, directory);
   if (found.kind === 'damaged') {
-    return 'the identity file is damaged, so it is not known whose storage this is, and nothing else can be checked';
+    return 'the identity file is damaged, so the owner of this storage is unknown and nothing else can be checked';
   }
   if (found.kind === 'none') {
     if (await hasLog(disk, directory, names)) {
@@ -254,7 +276,10 @@ async function identityOf(
   );
 }
 
-/** The identity is written last when a storage is made: before it these files are there, and empty. */
+/**
+ * Whether the hard-state or watermark files hold data. They stay empty until a new storage has written its
+ * identity.
+ */
 async function hasLog(disk: Disk, directory: string, names: readonly string[]): Promise<boolean> {
   for (const name of [...hardStateNames, 'mark']) {
     if (!names.includes(name)) continue;
@@ -273,7 +298,7 @@ async function describeOther(disk: Disk, directory: string, names: readonly stri
     if (within?.includes('identity')) inner.push(`${directory}/${name}`);
   }
   const advice = inner.length > 0 ? `Did you mean ${inner.join(' ')}?` : 'Check the path.';
-  return `${directory} is no directory of a replica: it has no identity file, but ${some}. ${advice}`;
+  return `${directory} is not a replica's directory: it has no identity file, and contains ${some}. ${advice}`;
 }
 
 async function released<T>(directory: string, lock: DirectoryLock, body: () => Promise<T>): Promise<T> {
@@ -290,7 +315,7 @@ async function released<T>(directory: string, lock: DirectoryLock, body: () => P
     if (codeOf(cause) !== 'ELOCKED') throw cause;
     throw new InspectionRefused(
       'in-use',
-      `${directory}: a replica was started on it meanwhile. Stop it first.`,
+      `${directory}: a replica was started on it during the inspection. Stop it first.`,
       {
         cause,
       },
@@ -308,7 +333,7 @@ function asRefusal(directory: string, error: unknown): unknown {
   if (code === 'ELOCKED') {
     return new InspectionRefused(
       'in-use',
-      `${directory} is in use: a replica runs on it. Stop that replica first.`,
+      `${directory} is in use: a replica is running on it. Stop that replica first.`,
       {
         cause: error,
       },
@@ -318,12 +343,15 @@ function asRefusal(directory: string, error: unknown): unknown {
   return new InspectionRefused(
     'unreadable',
     `${directory} cannot be read: ${(error as Error).message}. Every file must be readable, and ${directory}/lock/LOCK ` +
-      'writable too, since that is how it is made sure that no replica runs. Do it as the user of the replica.',
+      'writable, to make sure that no replica is running. Run this as the user that runs the replica.',
     { cause: error },
   );
 }
 
-/** abstract-level wraps what LevelDB said, and a refusal wraps that. */
+/**
+ * Returns the innermost cause of an error, because abstract-level and `StorageRefused` both wrap the errors
+ * of LevelDB.
+ */
 function rootOf(error: unknown): Error & { readonly code?: string } {
   let root = error as Error;
   while (root.cause instanceof Error) root = root.cause;

@@ -17,54 +17,60 @@ import { codeOf, copyFolder, namesIn, removeFolder, UnreadableFile } from './fol
 import type { HeldLog } from './held-log.ts';
 import { liveGroups } from './hosted-groups.ts';
 
-/** A directory that was given as a survivor, and what is in it of the group that is to be recovered. */
+/** A directory that was passed as a survivor, and its data for the group being recovered. */
 export interface Survivor {
   readonly directory: string;
-  /** In that group, where the directory holds several. null when it cannot be read. */
+  /**
+   * The replica's identity, for the recovered group if the directory holds several. null if it is unreadable.
+   */
   readonly identity: Omit<IdentityRecord, 'format'> | null;
-  /** null when nothing of it can be used: `damage` says why. */
+  /** The recoverable data, or null if none is usable, in which case `damage` says why. */
   readonly held: Held | null;
   /**
-   * What is wrong with it; null when nothing is. One whose term and vote are lost has a log all the same: it can begin
-   * a new cluster, and be no member of the old one.
+   * A description of the damage, or null if there is none. A survivor that lost only its term and vote still
+   * has its log: it can seed a new cluster, but can no longer be a member of the old one.
    */
   readonly damage: string | null;
 }
 
-/** What a survivor holds that can be recovered from. */
+/** The data of one survivor from which a cluster can be recovered. */
 export interface Held {
   readonly group: GroupId;
   readonly hardState: HardState;
   readonly log: HeldLog;
   readonly snapshot: SnapshotMeta | null;
-  /** The latest in its log, committed or not. */
+  /** The latest configuration in the survivor's log, committed or not. */
   readonly configuration: Configuration;
 }
 
-/** A survivor's log and snapshots, opened from a copy. */
+/** A survivor's log and snapshots, opened from a temporary copy. */
 export interface OpenedCopy {
   readonly held: Held;
   readonly log: LogStorage;
   readonly snapshots: SnapshotStorage;
-  /** What is lost beside the log: term and vote. null when they are not. */
+  /** Describes how the term and vote were lost, or null if they are intact. */
   readonly lost: string | null;
-  /** Who the replica is in this group. */
+  /** The replica's identity within this group. */
   readonly identity: IdentityRecord;
 }
 
-/** What a copy is made and opened with. */
+/** The options for copying and opening a survivor's directory. */
 export interface CopyOptions {
   readonly doors: StorageDoors;
   readonly scratch: string;
   readonly signal: AbortSignal | undefined;
-  /** Which one is wanted; undefined for the only one. */
+  /** The group to open, or undefined if the directory should hold only one. */
   readonly group: GroupId | undefined;
 }
 
-/** What was put aside before is none of what the replica is now. */
+/** The lock and any quarantined data are not part of the replica's current state, so they are not copied. */
 const NOT_COPIED = /^(lock|damaged-\d+)$/;
 
-/** What a directory says of itself; nothing is changed by asking. @throws RecoveryRefused. */
+/**
+ * Reads a directory's identity without modifying anything.
+ *
+ * @throws RecoveryRefused if the directory is unreadable or has no identity file.
+ */
 export async function identityIn(doors: StorageDoors, directory: string): Promise<FoundIdentity> {
   let found: FoundIdentity;
   try {
@@ -76,16 +82,16 @@ export async function identityIn(doors: StorageDoors, directory: string): Promis
   if (found.kind !== 'none') return found;
   throw new RecoveryRefused(
     'nothing-to-recover',
-    `${directory} is no directory of a replica: it is not there, or has no identity file`,
+    `${directory} is not a replica's directory: it does not exist, or has no identity file`,
   );
 }
 
 /**
- * Opens a copy of a survivor's directory, which itself is only read: to open a storage is to begin a new boot of
- * it, and to write that. The copy goes once it was used.
+ * Opens a temporary copy of a survivor's directory, and deletes it afterwards. The original is only read,
+ * because opening a storage writes a new boot number.
  *
- * @throws StorageRefused (`damaged`, `other-format`) when it cannot be opened as it is; UnreadableFile; RecoveryRefused
- *   (`several-groups`, `nothing-to-recover`).
+ * @throws StorageRefused (`damaged`, `other-format`) if the copy cannot be opened; UnreadableFile;
+ *   RecoveryRefused (`several-groups`, `nothing-to-recover`).
  */
 export async function withCopy<T>(
   directory: string,
@@ -99,7 +105,7 @@ export async function withCopy<T>(
     const { id, backend, shards } = identity;
     const place = { directory: scratch, backend, shards, segmentBytes: SEGMENT_BYTES, doors } as const;
     const settings = { ...place, codec: 'none', scrub: noScrub, reserveBytes: 0, logAlone: true } as const;
-    // What is wrong with the log of one group is no matter of another's.
+    // Open it as shared, so that damage to another group's log does not matter.
     const instance = await openDirectory(settings, { id, isShared: true });
     try {
       const { group, log: name, record } = await wantedGroup(directory, instance, by.group);
@@ -123,7 +129,7 @@ export async function withCopy<T>(
   }
 }
 
-/** A storage that a replica would refuse to start on is told as damaged. */
+/** Inspects one survivor. A storage on which a replica would refuse to start is reported as damaged. */
 export async function inspect(directory: string, found: FoundIdentity, by: CopyOptions): Promise<Survivor> {
   if (found.kind !== 'found') {
     return { directory, identity: null, held: null, damage: `${directory}: its identity file is damaged` };
@@ -132,8 +138,8 @@ export async function inspect(directory: string, found: FoundIdentity, by: CopyO
   if (identity.putAside?.isMoved === false) {
     const { folder } = identity.putAside;
     const damage =
-      `${directory}: what it was is being put aside in ${folder}, and parts of it may be there already. ` +
-      `Start its replica once, which ends that, and give ${directory}/${folder}`;
+      `${directory}: its data is being quarantined in ${folder}, and some of it may already be there. ` +
+      `Start its replica once to finish the move, then pass ${directory}/${folder}`;
     return { directory, identity, held: null, damage };
   }
   try {
@@ -142,7 +148,7 @@ export async function inspect(directory: string, found: FoundIdentity, by: CopyO
     const damage = lost === null ? null : `${directory}: ${lost}`;
     return { directory, identity: inGroup, held, damage };
   } catch (error) {
-    // It was the copy that was opened; the operator knows the directory.
+    // The error names the temporary copy, so substitute the path that the operator knows.
     const told = (what: Error): string => what.message.replaceAll(by.scratch, directory);
     if (error instanceof StorageRefused && error.reason === 'missing-codec') {
       throw new RecoveryRefused('unreadable', told(error), { cause: error });
@@ -152,20 +158,29 @@ export async function inspect(directory: string, found: FoundIdentity, by: CopyO
   }
 }
 
-/** Its log is whole as far as it goes, but a replica may have acknowledged more than it holds. */
+/**
+ * Describes a log that is intact, but may lack entries that its replica acknowledged before earlier damage.
+ */
 function lackOf({ term, index }: MissingEntries): string {
   const upTo = index === null ? `of terms up to ${term}` : `up to entry ${index} of term ${term}`;
-  return `entries ${upTo} were lost to earlier damage, and were not yet replaced by the other members`;
+  return `entries ${upTo} were lost to earlier damage, and have not yet been restored from the other members`;
 }
 
-/** A block may turn out to be unreadable only when it is read, and a file when it is copied. */
+/**
+ * Whether an error means that the survivor is damaged. Some damage only shows when a block is read or a file
+ * is copied.
+ */
 function isDamage(error: unknown): error is Error {
   if (error instanceof UnreadableFile) return true;
   if (error instanceof StorageFailed) return codeOf(error.cause) === null;
   return error instanceof StorageRefused && (error.reason === 'damaged' || error.reason === 'other-format');
 }
 
-/** @throws RecoveryRefused (`several-groups`, `nothing-to-recover`) with the groups that there are. */
+/**
+ * Selects the group to recover, and finds its log.
+ *
+ * @throws RecoveryRefused (`several-groups`, `nothing-to-recover`), listing the groups that exist.
+ */
 async function wantedGroup(
   directory: string,
   instance: FileStorageInstance,
@@ -190,17 +205,21 @@ async function wantedGroup(
   const was = records.all.some((record) => record.group === group) ? `, which was removed,` : '';
   throw new RecoveryRefused(
     'nothing-to-recover',
-    `${directory} holds nothing of group ${group}${was} but of ${names.join(', ') || 'none'}. Leave it out, or name another group.`,
+    `${directory} holds no data of group ${group}${was} and its groups are: ${names.join(', ') || 'none'}. Leave it out, or choose another group.`,
   );
 }
 
-/** @throws StorageRefused (`damaged`) when entries are in neither log nor snapshot. */
+/**
+ * Combines a survivor's log and snapshot into its recoverable state.
+ *
+ * @throws StorageRefused (`damaged`) if some entries are in neither the log nor the snapshot.
+ */
 function heldBy(group: GroupId, recovered: LogStorage['recovered'], snapshot: SnapshotMeta | null): Held {
   if (recovered.floor.index > (snapshot?.index ?? 0)) {
     throw new StorageRefused(
       'damaged',
       `the log begins after entry ${recovered.floor.index}, but ` +
-        (snapshot === null ? 'there is no whole snapshot' : `the latest snapshot ends at ${snapshot.index}`),
+        (snapshot === null ? 'there is no intact snapshot' : `the latest snapshot ends at ${snapshot.index}`),
     );
   }
   const log = reconcile(recovered, snapshot);

@@ -28,7 +28,7 @@ const append = (log: LogStorage, index: number): Promise<void> =>
     entries: [command(index)],
   });
 
-/** Opening any file fails from now on, once so many more are open. */
+/** Makes the disk fail with EMFILE after `allowed` more files have been opened. */
 function outOfFiles(disk: MemoryDisk, left: number): void {
   const { open: openFile } = disk;
   let opened = 0;
@@ -49,8 +49,8 @@ async function written(entries: number): Promise<MemoryDisk> {
   return disk;
 }
 
-describe('a process that may open no more files', () => {
-  it('is told so when it opens a storage, at whichever file, and loses nothing', async () => {
+describe('a process that has run out of file descriptors', () => {
+  it('gets an EMFILE error at whichever point opening the storage fails, and loses no data', async () => {
     const disk = await written(10);
     const before = new MemoryDisk(disk);
     let refused = 0;
@@ -76,7 +76,7 @@ describe('a process that may open no more files', () => {
     expect(refused).toBeGreaterThan(5);
   });
 
-  it('keeps what it acknowledged when it cannot begin another segment', async () => {
+  it('keeps its acknowledged entries when it cannot create the next segment', async () => {
     const disk = await written(1);
     const instance = await open(disk);
     const log = await instance.openLog('a');
@@ -96,8 +96,8 @@ describe('a process that may open no more files', () => {
   });
 });
 
-describe('a machine whose clocks ran backwards between two runs', () => {
-  it('opens its storage as ever, and marks what it acknowledges', async () => {
+describe('a machine whose clocks went backwards between two runs', () => {
+  it('opens its storage normally, and still advances the durability watermark', async () => {
     const disk = await written(3);
     const early: Clock = { ...nodeClock(), now: () => 0.5, wall: () => 0 };
     const instance = await open(disk, early);
@@ -110,7 +110,7 @@ describe('a machine whose clocks ran backwards between two runs', () => {
     for (const path of [...marked.files.keys()].filter((one) => one.endsWith('.blocks')).slice(-1)) {
       marked.files.delete(path);
     }
-    // The mark of that run tells that a block is gone.
+    // The durability watermark from that run reveals that a block is missing.
     const { damage } = (await (await open(marked)).openLog('a')).recovered;
     expect(damage?.end).toBeNull();
   });

@@ -1,26 +1,35 @@
 import type { FoundBlock, FoundFloor } from '../../../src/storage/disk/recover.ts';
 
-/** `deep`: two entries in place of the last two, of terms that nothing tells of. `reopen`: a block that was under way is lost in a crash, and the open record voids its number. */
+/**
+ * One step in a log's history. `cut` replaces the last entry. `deep` replaces the last two with entries of
+ * two new terms. `reopen` loses an in-flight block in a crash, and the open record voids its number.
+ */
 export type Step = 'append' | 'cut' | 'deep' | 'reopen';
 type IntactBlock = Extract<FoundBlock, { intact: true }>;
 
-/** What one group wrote, block by block, told by the simplest means: whole logs as lists of terms. */
+/**
+ * A reference model of the blocks that one group wrote, with each state of the log as a plain list of terms.
+ */
 export interface BlockHistory {
   readonly blocks: readonly IntactBlock[];
-  /** The log after each number, as the terms of entries 1, 2, 3, ...; of what is void, the log before. */
+  /**
+   * The log after each block number, as the terms of entries 1, 2, 3, ... A void block repeats the previous
+   * log.
+   */
   readonly logs: readonly (readonly number[])[];
-  /** The log of the block that was under way in the crash, had it been kept; null when there was none. */
+  /** The log that the block in flight at the crash would have produced, or null if there was no crash. */
   readonly unvoided: { readonly number: number; readonly log: readonly number[] } | null;
-  /** The highest number that was acknowledged. */
+  /** The highest block number that was acknowledged. */
   readonly acknowledged: number;
   readonly term: number;
   readonly floor: FoundFloor | null;
 }
 
 /**
- * @param lastCommit - how many of the last blocks share one commit.
- * @param acknowledged - whether that commit was; all earlier ones were.
- * @param compactAfter - the step after which the floor moves up to the last entry but one; null: never.
+ * @param lastCommit - How many of the last blocks share one commit.
+ * @param acknowledged - Whether that commit was acknowledged. All earlier ones were.
+ * @param compactAfter - The step after which the log is compacted up to its second to last entry, or null for
+ *   never.
  */
 export function writeHistory(
   steps: readonly Step[],
@@ -74,13 +83,16 @@ export function writeHistory(
     block.number > first && block.voidFrom === 0 ? { ...block, durableNumber: first - 1 } : block,
   );
   const acknowledged = last.acknowledged ? blocks.length : first - 1;
-  // A floor is written alone, after the commit before it: it tells of nothing that was not durable.
+  // A compaction point is written after the preceding commit, so it records only durable blocks.
   const told =
     floor === null ? null : { ...floor, durableNumber: Math.min(floor.durableNumber, acknowledged) };
   return { blocks: joined, logs, unvoided, acknowledged, term, floor: told };
 }
 
-/** The lowest block that brought an entry which is still there, above the floor. */
+/**
+ * Builds the compaction point at `index`. Its `lowestNumber` is the first block with a surviving entry above
+ * that index.
+ */
 function floorAt(
   log: readonly number[],
   index: number,

@@ -27,14 +27,14 @@ async function sealWith(content: BlockContent, codec: CodecName): Promise<Sealed
   return seal(place, await packCompressed(place.group, entries, compress), seed);
 }
 
-/** What a reader makes of the bytes; null when it refuses them. */
+/** Decodes a block as a reader would, or returns null if the block fails verification. */
 async function unseal(bytes: Buffer, withSeed = seed): Promise<Entry[] | null> {
   const parsed = parseHeader(bytes, withSeed);
   if (!parsed.valid || !bodyIsIntact(parsed.header, bytes)) return null;
   return readEntries(parsed.header, bytes, work);
 }
 
-/** Consecutive entries whose terms rise by the steps; a null payload is a no-op. */
+/** Builds consecutive entries, raising the term by each `step`. A null payload gives a no-op entry. */
 function entriesOf(
   firstIndex: number,
   firstTerm: number,
@@ -93,8 +93,8 @@ const sample: BlockContent = {
   commitOffset: 0,
 };
 
-describe.each(codecsHere)('a block of codec %s', (codec) => {
-  it('gives back what it was made of', async () => {
+describe.each(codecsHere)('a block with codec %s', (codec) => {
+  it('decodes to the header fields and entries it was built from', async () => {
     await fc.assert(
       fc.asyncProperty(content, async (given) => {
         const { bytes, header } = await sealWith(given, codec);
@@ -108,7 +108,7 @@ describe.each(codecsHere)('a block of codec %s', (codec) => {
     );
   });
 
-  it('is refused when any one bit of it is flipped', async () => {
+  it('fails verification when any one bit is flipped', async () => {
     const { bytes } = await sealWith(sample, codec);
     for (let at = 0; at < bytes.length * 8; at += 1) {
       const flipped = Buffer.from(bytes);
@@ -117,21 +117,21 @@ describe.each(codecsHere)('a block of codec %s', (codec) => {
     }
   });
 
-  it('is refused when it is cut short anywhere', async () => {
+  it('fails verification when truncated at any length', async () => {
     const { bytes } = await sealWith(sample, codec);
     for (let length = 0; length < bytes.length; length += 1) {
       expect(await unseal(bytes.subarray(0, length)), `${length} bytes`).toBeNull();
     }
   });
 
-  it('is refused by another storage', async () => {
+  it('fails verification with the checksum seed of another storage', async () => {
     const { bytes } = await sealWith(sample, codec);
     expect(await unseal(bytes, seed + 1)).toBeNull();
   });
 });
 
 describe('a block', () => {
-  it('tells the terms of its entries as runs, and whether a configuration is among them', () => {
+  it('records the term runs of its entries, and whether one of them is a configuration', () => {
     const { header } = sealPlain(sample, seed);
     expect(header.runs).toEqual([
       { term: 3, firstIndex: 10 },
@@ -149,13 +149,13 @@ describe('a block', () => {
     expect(sealPlain({ ...sample, entries: [entry] }, seed).header.hasConfiguration).toBe(true);
   });
 
-  it('leaves the payloads it was given as they are', () => {
+  it('does not modify the payloads it is built from', () => {
     const payload = Buffer.from('put x 1');
     sealPlain({ ...sample, entries: [{ kind: 'command', index: 10, term: 3, payload }] }, seed);
     expect(payload.toString()).toBe('put x 1');
   });
 
-  it('is of the first version, except for a repair, which no older reader may take for a cut', () => {
+  it('uses format version 1, except that a repair block uses version 2 so that older readers reject it', () => {
     const versionOf = (repairs: boolean): number =>
       sealPlain({ ...sample, repairs }, seed).bytes.readUInt8(4);
     expect([versionOf(false), versionOf(true)]).toEqual([1, 2]);
@@ -163,7 +163,7 @@ describe('a block', () => {
     expect(parseHeader(bytes, seed)).toMatchObject({ valid: true, header: { repairs: true, number: 7 } });
   });
 
-  it('of an unknown version or codec says so, though its checksum is right', () => {
+  it('is rejected with a specific reason if its version or codec is unknown, despite a valid checksum', () => {
     for (const [at, reason] of [
       [4, /format version 9/],
       [5, /codec 9/],

@@ -17,7 +17,7 @@ const command = (index: number, term: number): Entry => ({
   payload: Buffer.alloc(300, index),
 });
 
-/** Files and bytes under a storage, but for what a database keeps. */
+/** Counts the files and bytes of a storage, excluding LevelDB's own data. */
 async function sizeOf(disk: Disk): Promise<{ readonly files: number; readonly bytes: number }> {
   let files = 0;
   let bytes = 0;
@@ -35,9 +35,9 @@ async function sizeOf(disk: Disk): Promise<{ readonly files: number; readonly by
 }
 
 describe.each(['files', 'level'] as const)(
-  'a log of the %s backend that is compacted for ever',
+  'a log of the %s backend that is compacted repeatedly',
   (backend: BackendName) => {
-    it('takes no more room after a hundred snapshots than after a few, on disk and in memory', async () => {
+    it('uses no more disk space or memory after a hundred snapshots than after a few', async () => {
       const machine = new Machine({ seed: 1, backend });
       const sizes: { files: number; bytes: number; records: number; blocks: number; runs: number }[] = [];
       let index = 0;
@@ -87,15 +87,15 @@ describe.each(['files', 'level'] as const)(
       }
       expect(most('blocks', sizes)).toBeLessThanOrEqual(KEPT + 1);
       expect(most('records', sizes)).toBeLessThanOrEqual(KEPT + ENTRIES + 2);
-      // Segments of 4 KiB, snapshots with 64 KiB before their content.
+      // Segments are 4 KiB, and each snapshot reserves 64 KiB before its content.
       expect(most('bytes', sizes.slice(-60))).toBeLessThan(most('bytes', sizes.slice(0, 30)) + 8 * 1024);
       expect(most('bytes', sizes)).toBeLessThan(4 * 66_000 + 8 * 4096);
     });
   },
 );
 
-describe('the terms of a log', () => {
-  it('are held as no more runs than the entries after the floor have', () => {
+describe('TermRuns', () => {
+  it('keeps only the term runs of the entries after the compaction point', () => {
     let terms = new TermRuns({ index: 0, term: 0 });
     for (let index = 1; index <= 10_000; index += 1) {
       terms.appendRun(index, index, index);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { CommitMemory } from '../../../src/storage/disk/commit-memory.ts';
 
-it('blocks of one commit never share bytes, whether they fit or not, and the next commit has the same memory', () => {
+it('the commit arena gives blocks non-overlapping buffers even when they do not fit, and is reused by the next commit', () => {
   const memory = new CommitMemory();
   const commit = (lengths: number[]) => {
     const blocks = lengths.map((length, at) => memory.take(length).fill(at + 1));

@@ -5,9 +5,9 @@ import { type BackendName, Machine } from './machine.ts';
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 
 describe.each(['files', 'level'] as const)(
-  'reads of the %s backend that take long',
+  'slow reads from the %s backend during compaction',
   (backend: BackendName) => {
-    it('find entries, or find them gone, while floors take their blocks away, and fail nothing', async () => {
+    it('return the right entries or reject with EntriesGone, and never fail the storage', async () => {
       const counts = { found: 0, gone: 0 };
       for (let seed = 1; seed <= 20; seed += 1) {
         const machine = new Machine({ seed, backend });
@@ -35,7 +35,8 @@ describe.each(['files', 'level'] as const)(
                   counts.found += 1;
                   expect(entries[0]?.index).toBe(from);
                   for (const entry of entries) {
-                    if (entry.kind !== 'command') throw new Error('not what was written');
+                    if (entry.kind !== 'command')
+                      throw new Error('the entry read is not the command that was written');
                     expect(Buffer.from(entry.payload).toString()).toBe(payloadOf(entry.index));
                   }
                 },
@@ -55,7 +56,7 @@ describe.each(['files', 'level'] as const)(
         );
       }
       expect(counts.found).toBeGreaterThan(100);
-      // A file goes on working for who reads it when its name is removed; a record does not.
+      // An open file stays readable after it is deleted, but a LevelDB record does not.
       if (backend === 'level') expect(counts.gone).toBeGreaterThan(100);
       expect(counts.found + counts.gone).toBe(20 * 60);
     });

@@ -9,7 +9,7 @@ import { type BackendName, Machine, stoppedEverywhere } from './machine.ts';
 
 const configuration: Configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 
-/** Long enough that a few blocks fill a segment. */
+/** Creates an entry large enough that a few blocks fill a segment. */
 const entry = (index: number, term: number): Entry => ({
   kind: 'command',
   index,
@@ -27,25 +27,31 @@ const place = (index: number, term: number): LogFloor & { configuration: Configu
   configuration,
 });
 
-/** What happens while the machine may stop: a snapshot is stored, the log begins after the floor, and goes on. */
+/**
+ * The operation to crash: a snapshot is stored, the log is compacted up to `floor`, and more entries are
+ * appended.
+ */
 interface Compaction {
   readonly snapshot: { readonly index: number; readonly term: number };
   readonly floor: { readonly index: number; readonly term: number };
-  /** The log's last entry before. All of term 1. */
+  /** The log's last index before the compaction. All those entries have term 1. */
   readonly lastIndex: number;
 }
 
 const compactions: [string, Compaction][] = [
   ['within the log', { snapshot: { index: 7, term: 1 }, floor: { index: 5, term: 1 }, lastIndex: 8 }],
-  ['at its end', { snapshot: { index: 8, term: 1 }, floor: { index: 8, term: 1 }, lastIndex: 8 }],
-  ['beyond its end', { snapshot: { index: 100, term: 3 }, floor: { index: 100, term: 3 }, lastIndex: 8 }],
+  ['at the end of the log', { snapshot: { index: 8, term: 1 }, floor: { index: 8, term: 1 }, lastIndex: 8 }],
   [
-    'with another term at its index',
+    'beyond the end of the log',
+    { snapshot: { index: 100, term: 3 }, floor: { index: 100, term: 3 }, lastIndex: 8 },
+  ],
+  [
+    'with a different term than the entry at its index',
     { snapshot: { index: 5, term: 3 }, floor: { index: 5, term: 3 }, lastIndex: 8 },
   ],
 ];
 
-/** What was told to be durable. */
+/** The state that the storage has acknowledged as durable. */
 interface Told {
   snapshotIndex: number;
   floorIndex: number;
@@ -67,7 +73,7 @@ class Writer {
   }
 }
 
-/** A log in blocks of one entry, with a snapshot at 3 and its floor at 2. */
+/** Writes a log with one entry per block, a snapshot at index 3 and the compaction point at index 2. */
 async function prepare(storage: Storage, { lastIndex }: Compaction): Promise<void> {
   const instance = await storage.open({ id: 'n1' });
   const writer = new Writer(await instance.openLog('a'));
@@ -78,7 +84,9 @@ async function prepare(storage: Storage, { lastIndex }: Compaction): Promise<voi
   await instance.close();
 }
 
-/** Writes are queued before and after the floor, as a core does that waits for none. */
+/**
+ * Runs the compaction with writes queued before and after it, as the Raft core does without awaiting them.
+ */
 async function compact(
   storage: Storage,
   { snapshot, floor, lastIndex }: Compaction,
@@ -128,20 +136,26 @@ async function check(
   const latest = await snapshots.latest();
   if (latest === null) throw new Error('no snapshot is left');
   const content = await snapshots.read(latest, { offset: 0, length: latest.size });
-  if (Buffer.from(content).toString() !== stateAt(latest.index)) throw new Error('the snapshot is not whole');
+  if (Buffer.from(content).toString() !== stateAt(latest.index))
+    throw new Error('the snapshot content is wrong');
   const { floor, lastIndex, hardState } = log.recovered;
   const isNew = floor.index === compaction.floor.index && floor.term === compaction.floor.term;
-  if (!isNew && floor.index !== 2) throw new Error(`the floor is ${floor.index} of term ${floor.term}`);
+  if (!isNew && floor.index !== 2)
+    throw new Error(`unexpected compaction point ${floor.index} of term ${floor.term}`);
   if (floor.index < told.floorIndex)
-    throw new Error(`floor ${told.floorIndex} was told, ${floor.index} found`);
-  if (latest.index < told.snapshotIndex) throw new Error(`snapshot ${told.snapshotIndex} was told`);
+    throw new Error(`compaction point ${told.floorIndex} was acknowledged, but ${floor.index} was found`);
+  if (latest.index < told.snapshotIndex)
+    throw new Error(`snapshot ${told.snapshotIndex} was acknowledged, but is missing`);
   if (latest.index < floor.index)
-    throw new Error(`floor ${floor.index}, but the snapshot is at ${latest.index}`);
-  if (hardState.term < told.term) throw new Error(`term ${hardState.term}, told ${told.term}`);
-  // A floor that replaces the log takes away what was told, whether or not it was told itself.
+    throw new Error(`the compaction point is ${floor.index}, but the snapshot is at ${latest.index}`);
+  if (hardState.term < told.term)
+    throw new Error(`found term ${hardState.term}, but ${told.term} was acknowledged`);
+  // A compaction point that replaces the log discards acknowledged entries, even if it was not acknowledged
+  // itself.
   const isReset = isNew && (floor.term !== 1 || floor.index > compaction.lastIndex);
   const least = isReset && told.floorIndex < floor.index ? floor.index : told.lastIndex;
-  if (lastIndex < least) throw new Error(`entry ${least} was told, the last is ${lastIndex}`);
+  if (lastIndex < least)
+    throw new Error(`entry ${least} was acknowledged, but the last index is ${lastIndex}`);
   const found =
     lastIndex === floor.index ? [] : await log.read({ from: floor.index + 1, to: lastIndex, bytesMax: 1e9 });
   const expected = Array.from({ length: lastIndex - floor.index }, (_, i) => {
@@ -150,7 +164,7 @@ async function check(
   });
   if (!isDeepStrictEqual(found, expected)) {
     throw new Error(
-      `entries ${found.map(({ index, term }) => `${index}:${term}`)} from floor ${floor.index}`,
+      `unexpected entries ${found.map(({ index, term }) => `${index}:${term}`)} after compaction point ${floor.index}`,
     );
   }
   return { latest, lastIndex };
@@ -162,7 +176,7 @@ async function open(storage: Storage, compaction: Compaction, told: Told): Promi
   await check({ log, snapshots: instance.snapshots('a') }, compaction, told);
 }
 
-/** As a core does after opening: a log that does not agree with the snapshot begins anew there. */
+/** Continues as the Raft core does after opening: a log that conflicts with the snapshot is reset to it. */
 async function goOn(storage: Storage, compaction: Compaction, told: Told): Promise<void> {
   const instance = await storage.open({ id: 'n1' });
   const log = await instance.openLog('a');
@@ -189,7 +203,7 @@ async function goOn(storage: Storage, compaction: Compaction, told: Told): Promi
   expect((await log.read({ from: last + 1, to: last + 1, bytesMax: 1 }))[0]).toEqual(entry(last + 1, 4));
   expect(await snapshots.latest()).toEqual(latest);
   told.lastIndex = last + 1;
-  // No clean close: what was acknowledged must do.
+  // The storage is not closed: the acknowledged writes must be durable without that.
 }
 
 async function checkLast(storage: Storage, told: Told): Promise<void> {
@@ -201,21 +215,21 @@ async function checkLast(storage: Storage, told: Told): Promise<void> {
   );
 }
 
-/** What stands on the disk between a crash and the next opening. */
+/** Records which snapshot and temporary files are on disk between a crash and the next open. */
 async function look(disk: Disk, seen: Set<string>): Promise<void> {
   const listed = async (folder: string): Promise<string[]> => disk.list(folder).catch(() => []);
   const snapshots = await listed('/data/snapshots-a');
-  if (snapshots.some((name) => name.endsWith('.new'))) seen.add('a snapshot aside');
+  if (snapshots.some((name) => name.endsWith('.new'))) seen.add('a temporary snapshot file');
   const whole = snapshots.filter((name) => name.endsWith('.snapshot'));
   seen.add(`${whole.length} snapshots`);
-  if ((await listed('/data')).includes('floor-a~')) seen.add('a floor aside');
+  if ((await listed('/data')).includes('floor-a~')) seen.add('a temporary floor file');
 }
 
 describe.each(['files', 'level'] as const)(
-  'a machine that stops while a log of the %s backend is compacted',
+  'a crash during compaction of a log of the %s backend',
   (backend: BackendName) => {
     it.each(compactions)(
-      'finds each thing as it was or as it was to be: a floor %s',
+      'leaves the snapshot, compaction point and entries each in the old or the new state: compaction point %s',
       async (_name, compaction) => {
         const seen = new Set<string>();
         const stops = await stoppedEverywhere(async (events) => {
@@ -228,7 +242,7 @@ describe.each(['files', 'level'] as const)(
             power,
           });
           await machine.live((_storage, disk) => look(disk, seen), { power: false });
-          // The next opening may stop too.
+          // The next open may crash too.
           const secondStop = machine.simulation.random.stream('second stop').integer(0, 80);
           await machine.live((storage) => open(storage, compaction, told), { events: secondStop, power });
           await machine.live((storage) => goOn(storage, compaction, told), { power: true });
@@ -236,7 +250,12 @@ describe.each(['files', 'level'] as const)(
           return ended;
         });
         expect(stops).toBeGreaterThan(80);
-        expect([...seen].sort()).toEqual(['1 snapshots', '2 snapshots', 'a floor aside', 'a snapshot aside']);
+        expect([...seen].sort()).toEqual([
+          '1 snapshots',
+          '2 snapshots',
+          'a temporary floor file',
+          'a temporary snapshot file',
+        ]);
       },
     );
   },

@@ -46,7 +46,7 @@ async function opened(disk: MemoryDisk) {
 }
 
 describe('compaction', () => {
-  it('holds up no write, whatever time the disk takes to remove files', async () => {
+  it('does not delay writes, however long the disk takes to delete files', async () => {
     const disk = new MemoryDisk();
     const removed: string[] = [];
     let go = (): void => {};
@@ -68,12 +68,12 @@ describe('compaction', () => {
     const closing = instance.close();
     go();
     await closing;
-    // All that are dead, with their indexes, before the storage is let go.
+    // All obsolete segments and their indexes are deleted before the storage is closed.
     expect(removed.filter((path) => path.endsWith('.blocks')).length).toBeGreaterThan(4);
     expect(removed.filter((path) => path.endsWith('.index')).length).toBeGreaterThan(4);
   });
 
-  it('holds up closing, and lets nothing begin meanwhile that outlives it', async () => {
+  it('makes `close()` wait for its deletions, and for a write submitted in the meantime', async () => {
     const disk = new MemoryDisk();
     const gate = (): { readonly opened: Promise<void>; open(): void } => {
       let open = (): void => {};
@@ -115,7 +115,7 @@ describe('compaction', () => {
     await Promise.all([late, closing]);
   });
 
-  it('gives space back, over ten times', async () => {
+  it('frees disk space in each of ten rounds', async () => {
     const disk = new MemoryDisk();
     const sizes: number[] = [];
     for (let round = 1; round <= 10; round += 1) {
@@ -126,11 +126,11 @@ describe('compaction', () => {
       await instance.close();
       sizes.push(bytesOn(disk));
     }
-    // The last segment stays, and the small files beside it; each round wrote nine times as much.
+    // Only the last segment and the metadata files remain, although each round wrote nine times as much.
     for (const size of sizes) expect(size).toBeLessThan(2 * SEGMENT_BYTES);
   });
 
-  it('that cannot remove a file fails the storage, and says so', async () => {
+  it('fails the storage with a descriptive error if a file cannot be deleted', async () => {
     const disk = new MemoryDisk();
     const { instance, log } = await opened(disk);
     await append(log, 1, 100);
@@ -141,7 +141,7 @@ describe('compaction', () => {
     };
     await floorAt(log, 90);
     await expect(append(log, 101, 200)).rejects.toThrow(
-      /what a snapshot made useless could not be removed: EIO/,
+      /data made obsolete by a snapshot could not be deleted: EIO/,
     );
     await instance.close();
   });

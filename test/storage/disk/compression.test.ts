@@ -16,7 +16,7 @@ import { Compression } from '../../../src/storage/disk/compression.ts';
 const machine = nodeWork();
 const seed = 1;
 
-/** Bytes that no codec makes shorter; the same in each run. */
+/** Returns deterministic incompressible bytes. */
 function noise(bytes: number): Buffer {
   const pieces: Buffer[] = [];
   for (let i = 0; i * 32 < bytes; i += 1) pieces.push(createHash('sha256').update(`${i}`).digest());
@@ -25,7 +25,10 @@ function noise(bytes: number): Buffer {
 
 const text = (bytes: number): Buffer => Buffer.alloc(bytes, '{"type":"order.placed","customer":"c-17"}');
 
-/** How a body is stored, with real gzip in the place of what is not there. */
+/**
+ * Runs block bodies through `Compression` with real gzip, and records the sizes of those it tries to
+ * compress.
+ */
 class Bodies {
   readonly tried: number[] = [];
   readonly #compression: Compression;
@@ -41,20 +44,20 @@ class Bodies {
 
   async codecOf(raw: Buffer, group = 'a'): Promise<string> {
     const compress = this.#compression.of(group);
-    if (compress === null) throw new Error('nothing is ever compressed');
+    if (compress === null) throw new Error('compression is disabled');
     return (await compress(raw))?.codec ?? 'none';
   }
 }
 
-describe('a body', () => {
-  it('is compressed from 1024 bytes on', async () => {
+describe('a block body', () => {
+  it('is compressed only if it has at least 1024 bytes', async () => {
     const bodies = new Bodies();
     expect(await bodies.codecOf(text(1023))).toBe('none');
     expect(bodies.tried).toEqual([]);
     expect(await bodies.codecOf(text(1024))).toBe('gzip');
   });
 
-  it('that does not shrink by an eighth is stored as it is', async () => {
+  it('is stored uncompressed if it does not shrink by an eighth', async () => {
     const half = Buffer.concat([noise(3000), text(3000)]);
     const little = Buffer.concat([noise(5700), text(300)]);
     expect(await new Bodies().codecOf(half)).toBe('gzip');
@@ -62,8 +65,8 @@ describe('a body', () => {
   });
 });
 
-describe('a group whose bodies do not shrink', () => {
-  it('is tried ever more rarely, down to every 64th byte', async () => {
+describe('compression backoff for a group with incompressible data', () => {
+  it('tries compression less and less often, down to about 1/64 of the bytes', async () => {
     const bodies = new Bodies();
     const triedAt: number[] = [];
     for (let body = 0; body < 300; body += 1) {
@@ -74,20 +77,20 @@ describe('a group whose bodies do not shrink', () => {
     expect(triedAt).toEqual([0, 5, 22, 87, 152, 217, 282]);
   });
 
-  it('is compressed again from the first try on that pays, and then each time', async () => {
+  it('resumes compressing every body after the first successful attempt', async () => {
     const bodies = new Bodies();
     for (let body = 0; body < 23; body += 1) await bodies.codecOf(noise(2000));
     const codecs: string[] = [];
     for (let body = 0; body < 70; body += 1) codecs.push(await bodies.codecOf(text(2000)));
     expect(codecs.indexOf('gzip')).toBe(64);
     expect(codecs.slice(64)).toEqual(Array(6).fill('gzip'));
-    // One that failed again is forgiven as the first was.
+    // After a success, the backoff starts again from its shortest interval.
     expect(await bodies.codecOf(noise(2000))).toBe('none');
     for (let body = 0; body < 4; body += 1) expect(await bodies.codecOf(text(2000))).toBe('none');
     expect(await bodies.codecOf(text(2000))).toBe('gzip');
   });
 
-  it('after a small one that failed tries a large one soon, and is no matter of other groups', async () => {
+  it('is proportional to the size of the failed body, and does not affect other groups', async () => {
     const bodies = new Bodies();
     await bodies.codecOf(noise(1100));
     expect(await bodies.codecOf(text(2000), 'b')).toBe('gzip');
@@ -96,7 +99,7 @@ describe('a group whose bodies do not shrink', () => {
   });
 });
 
-describe('a block of zstd', () => {
+describe('a zstd block', () => {
   const entries: Entry[] = [{ kind: 'command', index: 1, term: 1, payload: text(5000) }];
   const content: BlockContent = {
     group: 'a',
@@ -115,7 +118,7 @@ describe('a block of zstd', () => {
 
   async function sealed(): Promise<SealedBlock> {
     const compress = new Compression('zstd', withZstd).of('a');
-    if (compress === null) throw new Error('nothing is ever compressed');
+    if (compress === null) throw new Error('compression is disabled');
     const { entries: _, ...place } = content;
     return seal(place, await packCompressed('a', entries, compress), seed);
   }
@@ -136,6 +139,8 @@ describe('a block of zstd', () => {
   });
 
   it('is not made where there is none', () => {
-    expect(() => new Compression('zstd', { gzip: machine.gzip, zstd: null })).toThrow('no zstd here');
+    expect(() => new Compression('zstd', { gzip: machine.gzip, zstd: null })).toThrow(
+      'the zstd codec is not available on this platform',
+    );
   });
 });

@@ -12,7 +12,10 @@ const command = (index: number): Entry => ({
   payload: Buffer.from(textOf(index)),
 });
 
-/** A block for each of ten entries, and a snapshot of the first `snapshotIndex`, whose floor was not written. */
+/**
+ * A log of ten entries, one per block, with a snapshot at `snapshotIndex` that the log was not yet compacted
+ * to.
+ */
 class Place {
   readonly machine: Machine;
 
@@ -53,7 +56,7 @@ const indexesOf = async (log: LogStorage, from: number, to: number): Promise<num
   (await log.read({ from, to, bytesMax: Number.MAX_SAFE_INTEGER })).map(({ index }) => index);
 
 describe.each(['files', 'level'] as const)('a log of the %s backend with a hole', (backend) => {
-  it('that a snapshot covers begins after the snapshot, and is whole, at every opening', async () => {
+  it('opens undamaged and starts after the snapshot, every time, if the snapshot covers the hole', async () => {
     const place = await new Place(backend).written(6);
     place.machine.strike(textOf(3), 'flipped');
     for (let opening = 0; opening < 2; opening += 1) {
@@ -64,10 +67,10 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
           lastIndex: 10,
           runs: [{ term: 1, firstIndex: 7 }],
         });
-        // Not in silence.
+        // The covered hole is still reported.
         expect(log.recovered.covered?.holes).toEqual([{ from: 3, to: 3 }]);
         expect(log.recovered.covered?.report).toMatch(
-          /^shard \d, group a: missing or changed in the middle of the log: entries 3 to 3\. .*The snapshot of entry 6 makes up for it$/,
+          /^shard \d, group a: missing or corrupt in the middle of the log: entries 3 to 3\. .*The snapshot at index 6 covers the missing entries$/,
         );
         expect(await indexesOf(log, 7, 10)).toEqual([7, 8, 9, 10]);
         expect((await instance.snapshots('a').latest())?.index).toBe(6);
@@ -90,9 +93,9 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
   });
 
   it.each([
-    { what: 'that ends behind the snapshot', snapshotIndex: 3, from: 3, to: 3 },
-    { what: 'behind the snapshot', snapshotIndex: 2, from: 3, to: 3 },
-  ])('$what is one', async ({ snapshotIndex, from, to }) => {
+    { what: 'includes the last entry of the snapshot', snapshotIndex: 3, from: 3, to: 3 },
+    { what: 'lies after the snapshot', snapshotIndex: 2, from: 3, to: 3 },
+  ])('reports damage if the hole $what', async ({ snapshotIndex, from, to }) => {
     const place = await new Place(backend).written(snapshotIndex);
     place.machine.strike(textOf(3), 'flipped');
     await place.open(async (log) => {
@@ -101,7 +104,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
     });
   });
 
-  it('that a snapshot covers, and with another behind it, has that one', async () => {
+  it('reports only the later of two holes as damage if a snapshot covers the first', async () => {
     const place = await new Place(backend).written(6);
     place.machine.strike(textOf(3), 'flipped');
     place.machine.strike(textOf(8), 'flipped');
@@ -113,14 +116,15 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
     });
   });
 
-  it('that is replaced by a snapshot of another leader before it begins after that one, and nothing is missing', async () => {
+  it('is undamaged after a snapshot from another leader, ending before the hole, replaces the log', async () => {
     const place = await new Place(backend).written(1);
     place.machine.strike(textOf(5), 'flipped');
     await place.open(async (log, instance) => {
       const floor = { index: 3, term: 2, configuration };
       await instance.snapshots('a').write(floor, [Buffer.from('of another leader')]);
       const missing = { term: 1, index: 10 };
-      // As a core hands them over: the hard state, the floor, and that nothing is missing any more.
+      // Write in the Raft core's order: the hard state, the compaction point, then a hard state without
+      // `missing`.
       await Promise.all([
         log.write({
           writeId: { boot: 2, sequence: 1 },
@@ -142,9 +146,9 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
     });
   });
 
-  it('at its end is known still when the log begins right before it', async () => {
+  it('still reports a hole at its end after being compacted up to just before it', async () => {
     const place = await new Place(backend).written(1);
-    // The open record stands behind the last entry, and names it.
+    // Opening writes an open record after the last entry, which records that entry's index and term.
     await place.open(async () => {});
     place.machine.strike(textOf(9), 'flipped');
     place.machine.strike(textOf(10), 'flipped');
@@ -173,7 +177,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
   });
 });
 
-it('a hole that a snapshot covers is told too where the log is opened again while its storage stays open', async () => {
+it('a hole covered by a snapshot is also reported when the log is reopened within an open storage', async () => {
   const { machine } = await new Place('files').written(6);
   await machine.live(
     async (storage) => {
@@ -188,7 +192,7 @@ it('a hole that a snapshot covers is told too where the log is opened again whil
       expect(log.recovered).toMatchObject({ damage: null, floor: { index: 6, term: 1 }, lastIndex: 10 });
       expect(log.recovered.covered?.holes).toEqual([{ from: 3, to: 3 }]);
       expect(log.recovered.covered?.report).toMatch(
-        /^shard \d, group a: .*entries 3 to 3\. .*entry 6 makes up for it$/,
+        /^shard \d, group a: .*entries 3 to 3\. .*at index 6 covers the missing entries$/,
       );
       expect(await indexesOf(log, 7, 10)).toEqual([7, 8, 9, 10]);
       await instance.close();

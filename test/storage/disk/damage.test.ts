@@ -28,7 +28,10 @@ const command = (index: number, term: number): Entry => ({
   payload: Buffer.from(`entry ${index} of term ${term}`),
 });
 
-/** Writes that use every part of the format. Each is told to `acknowledged` once it is durable. */
+/**
+ * Performs writes that use every part of the on-disk format, and calls `acknowledged` as each becomes
+ * durable.
+ */
 async function work(instance: StorageInstance, acknowledged: () => void): Promise<Truth[]> {
   const truths = groups.map((group) => new Truth(group));
   for (const truth of truths) {
@@ -58,7 +61,10 @@ async function written(): Promise<{ disk: MemoryDisk; truths: Truth[] }> {
   return { disk, truths };
 }
 
-/** What each log says of itself, or why the storage was refused. A word that is not true fails the test. */
+/**
+ * Opens the storage and returns each log's outcome, or the refusal reason. Fails the test if a log reports
+ * wrong data.
+ */
 async function outcomesOf(disk: MemoryDisk, truths: readonly Truth[], what: string): Promise<string[]> {
   try {
     const instance = await storageOn(disk).open({ id: 'n1' });
@@ -79,8 +85,8 @@ async function outcomesOf(disk: MemoryDisk, truths: readonly Truth[], what: stri
 const bytesOf = (disk: MemoryDisk): string[] =>
   [...disk.files].map(([path, bytes]) => `${path} ${bytes.toString('hex')}`);
 
-describe('a stopped storage with one change', () => {
-  it('of any byte is exact, tells what is missing, or is refused: never other data', async () => {
+describe('a stopped storage with one corruption', () => {
+  it('opens with the exact data, reports what is missing, or is refused, whichever byte is flipped', async () => {
     const { disk, truths } = await written();
     const tally = new Map<string, number>();
     for (const [path, bytes] of disk.files) {
@@ -109,7 +115,7 @@ describe('a stopped storage with one change', () => {
     expect(tally.get('blocks tail-lost')).toBeGreaterThan(200);
   });
 
-  it('of any byte of a block is made good by repairs of its holes', async () => {
+  it('is fully restored by repairing the holes that a flipped byte in a block leaves', async () => {
     const { disk, truths } = await written();
     let repaired = 0;
     for (const [path, bytes] of disk.files) {
@@ -129,7 +135,7 @@ describe('a stopped storage with one change', () => {
     expect(repaired).toBeGreaterThan(40);
   });
 
-  it('of one file, emptied, zeroed or gone, is exact, without its tail, or refused', async () => {
+  it('opens with the exact data, reports a lost tail, or is refused when one file is emptied, zeroed or deleted', async () => {
     const { disk, truths } = await written();
     for (const [path, bytes] of disk.files) {
       for (const [what, now] of [
@@ -148,7 +154,7 @@ describe('a stopped storage with one change', () => {
     }
   });
 
-  it('in a block is told with the shard, the block and the entries', async () => {
+  it('reports the shard, block and entries of a corrupt block', async () => {
     const { disk } = await written();
     const path = [...disk.files.keys()].find((name) => name.includes('shard')) ?? '';
     const bytes = disk.files.get(path) ?? Buffer.alloc(0);
@@ -160,12 +166,12 @@ describe('a stopped storage with one change', () => {
       holes: [{ from: 3, to: 3, anchor: { index: 3, term: 2 } }],
       end: { index: 5, term: 2 },
       report:
-        'shard 0, group orders: missing or changed in the middle of the log: entries 3 to 3 (block 3). ' +
-        'It goes on to index 5',
+        'shard 0, group orders: missing or corrupt in the middle of the log: entries 3 to 3 (block 3). ' +
+        'The log continues to index 5',
     });
   });
 
-  it('of both hard states is refused: how it voted is never guessed', async () => {
+  it('is refused if both hard-state files are lost, because a vote is never guessed', async () => {
     for (const change of ['deleted', 'flipped'] as const) {
       const { disk } = await written();
       for (const name of ['hard-state-1', 'hard-state-2']) {
@@ -178,7 +184,7 @@ describe('a stopped storage with one change', () => {
     }
   });
 
-  it('that is refused stays as it was, and lets go of the directory', async () => {
+  it('is left unchanged and unlocked when it is refused', async () => {
     const { disk } = await written();
     disk.files.delete('/data/hard-state-1');
     disk.files.delete('/data/hard-state-2');
@@ -190,7 +196,7 @@ describe('a stopped storage with one change', () => {
   });
 });
 
-describe('a directory that is not what it should be', () => {
+describe('a foreign or locked storage directory', () => {
   it('is refused when it belongs to another replica or cluster', async () => {
     const { disk } = await written();
     await expect(storageOn(disk).open({ id: 'n2' })).rejects.toMatchObject({ reason: 'other-replica' });
@@ -206,7 +212,7 @@ describe('a directory that is not what it should be', () => {
     await same.close();
   });
 
-  it('has none of the blocks that come from another storage', async () => {
+  it('ignores blocks copied from another storage, and reports the tails as lost', async () => {
     const [mine, theirs] = [await written(), await written()];
     for (const [path, bytes] of theirs.disk.files)
       if (path.includes('shard')) mine.disk.files.set(path, bytes);
@@ -224,7 +230,7 @@ describe('a directory that is not what it should be', () => {
 
 describe('a disk that fails once', () => {
   it.each(['EIO', 'ENOSPC'])(
-    'with %s, at any write or sync, loses nothing acknowledged and poisons the instance',
+    'with %s, at any write or sync, poisons the instance and loses no acknowledged write',
     async (code) => {
       const healthy = new MemoryDisk();
       const expected = await (async () => {

@@ -9,7 +9,10 @@ import {
 
 type IntactBlock = Extract<FoundBlock, { intact: true }>;
 
-/** The records of a damaged log once it was opened, and what is written to it then, told by terms alone. */
+/**
+ * Models the blocks of a damaged log after it has been opened, and later writes to it. Entries are
+ * represented by their terms.
+ */
 export class DamagedDisk {
   readonly #blocks: FoundBlock[];
   readonly #floor: FoundFloor | null;
@@ -17,7 +20,7 @@ export class DamagedDisk {
   #end: LogEnd;
   #marked: number;
 
-  /** Writes the open record, as the first write does. */
+  /** Appends the open record, as the first write to a real log does. */
   constructor(
     found: {
       readonly blocks: readonly FoundBlock[];
@@ -62,15 +65,19 @@ export class DamagedDisk {
     this.#end = { number, index: firstIndex + terms.length - 1, term: terms.at(-1) ?? 0 };
   }
 
-  /** The last entry that is missing, then the one before it, as `log` has them: each must leave fewer missing. */
+  /**
+   * Repairs the missing entries one at a time, last first, using the terms in `log`. Each repair must shrink
+   * the holes.
+   */
   repairAll(log: readonly number[]): void {
     for (let holes = this.holes(); holes.length > 0; ) {
       const last = holes.at(-1);
       const term = log[(last?.to ?? 0) - 1];
-      if (last === undefined || term === undefined) throw new Error('a hole beyond the log');
+      if (last === undefined || term === undefined) throw new Error('a hole lies beyond the end of the log');
       this.#append(this.#end.number + 1, { firstIndex: last.to, terms: [term], repairs: true });
       const left = this.holes();
-      if (missing(left) >= missing(holes)) throw new Error(`${JSON.stringify(holes)} is not repaired`);
+      if (missing(left) >= missing(holes))
+        throw new Error(`the repair did not shrink the holes ${JSON.stringify(holes)}`);
       holes = left;
     }
   }

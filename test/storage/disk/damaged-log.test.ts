@@ -16,7 +16,9 @@ const command = (index: number, term: number): Entry => ({
 });
 const termOf = (term: number): Change => ({ hardState: { term, votedFor: null } });
 
-/** One machine, and what was written to the log on it: a block for each write. */
+/**
+ * A simulated machine with one log, written with one block per write, and a model of its expected content.
+ */
 class Place {
   readonly machine: Machine;
   readonly truth = new Truth('orders');
@@ -25,7 +27,10 @@ class Place {
     this.machine = new Machine({ seed: 1, backend });
   }
 
-  /** Entries 1 2 | 3 | 4 5 | 6 | 7 8 9 | 9: three terms, and a cut into the fifth block. */
+  /**
+   * Writes the blocks 1 2 | 3 | 4 5 | 6 | 7 8 9 | 9. They span three terms, and the last block overwrites
+   * entry 9.
+   */
   static async written(backend: BackendName): Promise<Place> {
     const place = new Place(backend);
     await place.withLog(async (log) => {
@@ -47,7 +52,7 @@ class Place {
     return place;
   }
 
-  /** One life that opens the log, and closes it at its end if `closes` says so. */
+  /** Runs one process that opens the log, and closes it at the end if `closes` is set. */
   async withLog(
     body: (log: LogStorage) => Promise<void>,
     options: { readonly power: boolean; readonly events?: number; readonly closes?: boolean } = {
@@ -62,7 +67,7 @@ class Place {
     }, options);
   }
 
-  /** What a life that only opens the log finds. */
+  /** Opens the log in a new process without writing to it, and returns what was recovered. */
   async opened(): Promise<{ recovered: RecoveredLog; outcome: string; entries: readonly Entry[] }> {
     const found: { recovered: RecoveredLog; outcome: string; entries: readonly Entry[] }[] = [];
     await this.withLog(async (log) => {
@@ -72,19 +77,19 @@ class Place {
       found.push({ recovered, outcome, entries });
     });
     const [one] = found;
-    if (one === undefined) throw new Error('it did not open');
+    if (one === undefined) throw new Error('the log did not open');
     return one;
   }
 }
 
 const powerCut = { power: true } as const;
 const strikes: readonly Strike[] = ['flipped', 'zeroed', 'removed'];
-/** What the core says before it writes anything else to a log with a known end. */
+/** The hard state that the Raft core writes first to a damaged log whose end is known. */
 const missing: Change = { hardState: { term: 3, votedFor: null, missing: { term: 3, index: 9 } } };
 const missingTail: Change = { hardState: { term: 3, votedFor: null, missing: { term: 3, index: null } } };
 
 describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: BackendName) => {
-  it.each(strikes)('with a block %s opens with a hole, and is left as it is', async (how) => {
+  it.each(strikes)('with one block %s opens with a hole, and is not modified on disk', async (how) => {
     const place = await Place.written(backend);
     place.machine.strike(textOf(6, 2), how);
     const before = place.machine.logs();
@@ -105,7 +110,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
   });
 
   it.each(strikes)(
-    'with two blocks %s is repaired piece by piece, with a power cut after each',
+    'with two blocks %s is repaired one entry at a time, with power loss after each repair',
     async (how) => {
       const place = await Place.written(backend);
       const { truth, machine } = place;
@@ -120,7 +125,8 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
           if (damage !== null) await log.repair(truth.pieceOf(damage.holes, 1));
         }, powerCut);
       }
-      // Whatever block is lost last is known to have ended with entry 9 of another term, which it lost again.
+      // The lost block ended with entry 9, which a later block overwrote in a new term, so the hole is only 7
+      // to 8.
       const anchor = { index: 9, term: 3 };
       const second = { from: 3, to: 3, anchor: { index: 4, term: 2 } };
       expect(lefts).toEqual([
@@ -132,12 +138,13 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     },
   );
 
-  it('is whole in the same life once its last hole is filled, and goes on as any other', async () => {
+  it('is undamaged as soon as its last hole is filled, and then accepts normal writes without reopening', async () => {
     const place = await Place.written(backend);
     const { truth, machine } = place;
     machine.strike(textOf(5, 2), 'flipped');
     await place.withLog(async (log) => {
-      // The lost block began a term: whether it cut what stood before it, only an entry of that term can tell.
+      // The lost block started a new term, so it may have truncated the earlier entries. They count as
+      // missing too.
       const holes = [{ from: 1, to: 5, anchor: { index: 5, term: 2 } }];
       expect(log.recovered).toMatchObject({ lastIndex: 0, runs: [], damage: { holes } });
       expect([log.termAt(3), log.termAt(6)]).toEqual([null, 2]);
@@ -165,7 +172,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
       expect(await contentOf(log, 4, 10)).toEqual(truth.entries.slice(3));
     }, powerCut);
     expect((await place.opened()).outcome).toBe('exact');
-    // The repair has a high number and low indexes: it must outlive the blocks that stand after it.
+    // A repair block has a high number but low indexes. Compaction must keep it while its entries are live.
     for (const index of [4, 5, 8, 10]) {
       await place.withLog((log) =>
         truth.write(log, {
@@ -177,7 +184,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     }
   });
 
-  it('keeps what it was told by a repair, wherever the machine stops meanwhile', async () => {
+  it('keeps every acknowledged repair, wherever a crash interrupts the repairs', async () => {
     const stops = await stoppedEverywhere(async (events) => {
       const place = await Place.written(backend);
       const { truth, machine } = place;
@@ -207,7 +214,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     expect(stops).toBeGreaterThan(20);
   });
 
-  it('may be written over instead: nothing is gone before it is told to be missing', async () => {
+  it('can be overwritten from a hole, but only after the hard state durably records the missing entries', async () => {
     const outcomes = new Map<string, number>();
     await stoppedEverywhere(async (events) => {
       const place = await Place.written(backend);
@@ -233,15 +240,19 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
         expect(entries).toEqual(truth.entries.slice(0, 5));
         expect(damage.holes).toEqual([{ from: 6, to: 6, anchor: { index: 6, term: 2 } }]);
       }
-      const outcome = `${damage === null ? 'over' : 'hole'}, ${hardState.missing === undefined ? 'not ' : ''}told`;
+      const outcome = `${damage === null ? 'overwritten' : 'hole'}, ${hardState.missing === undefined ? 'not ' : ''}recorded`;
       outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
       return ended;
     });
-    expect([...outcomes.keys()].sort()).toEqual(['hole, not told', 'hole, told', 'over, told']);
+    expect([...outcomes.keys()].sort()).toEqual([
+      'hole, not recorded',
+      'hole, recorded',
+      'overwritten, recorded',
+    ]);
   });
 
   it.each(strikes)(
-    'whose last block is %s has no known end, and gives it up once that is durable',
+    'whose last block is %s reports a lost tail until the hard state durably records the loss',
     async (how) => {
       const outcomes = new Set<string>();
       await stoppedEverywhere(async (events) => {
@@ -251,7 +262,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
         const before = machine.logs();
         const first = await place.opened();
         expect(first.outcome).toBe('tail-lost');
-        // The block before it is there, and what the lost one cut comes back.
+        // The previous block is intact, so the entry that the lost block overwrote reappears.
         expect(first.recovered).toMatchObject({ lastIndex: 9, damage: { holes: [], end: null } });
         expect(machine.logs()).toEqual(before);
         const ended = await place.withLog(
@@ -274,7 +285,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     },
   );
 
-  it('ends before its first hole when its tail is lost too, and never goes on behind it', async () => {
+  it('ends before its first hole if its tail is lost too, and never restores the entries after the hole', async () => {
     const place = await Place.written(backend);
     const { truth, machine } = place;
     machine.strike(textOf(6, 2), 'flipped');
@@ -291,13 +302,25 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
   });
 
   it.each([
-    ['ends within the hole', [command(7, 2)], /a repair ends at entry 7; the hole is from 7 to 8/],
+    ['ends before the end of the hole', [command(7, 2)], /a repair ends at entry 7; the hole is from 7 to 8/],
     ['begins before the hole', [6, 7, 8].map((i) => command(i, 2)), /a repair begins at entry 6/],
-    ['has a gap', [command(7, 2), command(6, 2), command(8, 2)], /entry 6 was handed over where 8 follows/],
-    ['goes back in its terms', [command(7, 3), command(8, 2)], /entry 8 of term 2 follows one of term 3/],
-    ['goes back behind the entry before', [command(7, 1), command(8, 1)], /entry 7 of term 1 follows/],
-    ['goes ahead of the anchor', [command(8, 4)], /entry 8 is of term 4, but entry 9 is of term 3/],
-  ])('is not led into a repair that %s', async (_what, entries, why) => {
+    [
+      'has a gap',
+      [command(7, 2), command(6, 2), command(8, 2)],
+      /entry 6 was submitted where entry 8 was expected/,
+    ],
+    ['has decreasing terms', [command(7, 3), command(8, 2)], /entry 8 of term 2 follows an entry of term 3/],
+    [
+      'has a lower term than the entry before the hole',
+      [command(7, 1), command(8, 1)],
+      /entry 7 of term 1 follows/,
+    ],
+    [
+      'has a higher term than the entry after the hole',
+      [command(8, 4)],
+      /entry 8 is of term 4, but entry 9 is of term 3/,
+    ],
+  ])('fails without writing anything on a repair that %s', async (_what, entries, why) => {
     const place = await Place.written(backend);
     place.machine.strike(textOf(8, 2), 'zeroed');
     const before = place.machine.logs();
@@ -311,7 +334,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     expect((await place.opened()).outcome).toBe('holes');
   });
 
-  it('is not written to by one who does not say what is missing', async () => {
+  it('rejects writes while damaged unless the hard state records the missing entries', async () => {
     for (const [text, change] of [
       [textOf(8, 2), { entries: [command(7, 3)] }],
       [textOf(8, 2), termOf(4)],
@@ -322,13 +345,13 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
       const before = place.machine.logs();
       await place.withLog(async (log) => {
         const write = log.write({ writeId: { boot: 2, sequence: 1 }, entries: [], ...change });
-        await expect(write).rejects.toThrow(/does not say that entries are missing/);
+        await expect(write).rejects.toThrow(/needs a hard state that records the missing entries/);
       });
       expect(place.machine.logs()).toEqual(before);
     }
   });
 
-  it('has no hole any more once a write began before it, in the order of the calls', async () => {
+  it('applies repairs and writes in call order, and ignores a repair once a write has overwritten the hole', async () => {
     const place = await Place.written(backend);
     place.machine.strike(textOf(8, 2), 'flipped');
     const writeId = { boot: 2, sequence: 1 };
@@ -348,7 +371,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     expect(recovered).toMatchObject({ lastIndex: 8, damage: null, hardState: missing.hardState });
   });
 
-  it('keeps its hole when a floor lies before it, and begins anew at one within it or behind', async () => {
+  it('keeps a hole when compacted before it, and is reset when compacted into or beyond it', async () => {
     for (const [index, term, left] of [
       [5, 2, 'hole'],
       [2, 1, 'hole'],
@@ -379,7 +402,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
 });
 
 describe('a block that is damaged while its log is open', () => {
-  it('poisons the files storage when it is read, and is a hole for the next', async () => {
+  it('poisons the files storage when it is read, and is a hole at the next open', async () => {
     const place = await Place.written('files');
     await place.withLog(async (log) => {
       place.machine.strikeLive(textOf(6, 2));
@@ -390,7 +413,7 @@ describe('a block that is damaged while its log is open', () => {
     expect((await place.opened()).outcome).toBe('holes');
   });
 
-  it('poisons the files storage when its configurations are read for a log that is opened', async () => {
+  it('poisons the files storage when `openLog` reads a configuration entry from it', async () => {
     const place = await Place.written('files');
     await place.machine.live(
       async (storage) => {
@@ -398,7 +421,7 @@ describe('a block that is damaged while its log is open', () => {
         place.machine.strikeLive('00000000000000ff');
         await expect(instance.openLog('orders')).rejects.toMatchObject({
           code: 'KONTIKI_STORAGE_FAILED',
-          message: expect.stringContaining('its checksum is wrong'),
+          message: expect.stringContaining('the block checksum does not match'),
         });
         await expect(instance.openLog('others')).rejects.toMatchObject({ code: 'KONTIKI_STORAGE_FAILED' });
       },
@@ -411,7 +434,7 @@ describe('a block that is damaged while its log is open', () => {
     });
   });
 
-  it('poisons the level storage when it is gone, and is a hole for the next', async () => {
+  it('poisons the level storage when it is found missing, and is a hole at the next open', async () => {
     const place = await Place.written('level');
     await place.machine.live(
       async (_storage, _disk, doors) => {

@@ -4,7 +4,7 @@ import { join, relative } from 'node:path';
 import { expect, it } from 'vitest';
 import { fileStorage } from '../../../src/storage/index.ts';
 
-it('a relative directory is the one that it was when it was named, wherever the program works later', async () => {
+it('`fileStorage` resolves a relative directory immediately, so a later `chdir` does not move it', async () => {
   const [folder, other] = [
     await mkdtemp(join(tmpdir(), 'kontiki-at-')),
     await mkdtemp(join(tmpdir(), 'kontiki-at-')),

@@ -23,7 +23,7 @@ const command = (index: number, length: number): Entry => ({
   payload: Buffer.alloc(length, `${index} `),
 });
 
-/** One log, of which it counts what it appends. */
+/** Appends to one log and tracks its last index. */
 class Writer {
   log: LogStorage;
   #last: number;
@@ -44,12 +44,12 @@ class Writer {
     await this.#write({ ...(this.#last === 1 ? { hardState } : {}), entries: [command(this.#last, length)] });
   }
 
-  /** As after a snapshot of all. */
+  /** Compacts the whole log, as after a snapshot of all entries. */
   compact(): Promise<void> {
     return this.#write({ entries: [], floor: { index: this.#last, term: 1, configuration } });
   }
 
-  /** Fills some files, of which it then needs nothing. */
+  /** Fills several segment files with entries, then compacts them all away. */
   async fill(bytes = 4 * SEGMENT_BYTES): Promise<void> {
     for (let written = 0; written < bytes; written += 1000) await this.append(1000);
     await this.compact();
@@ -71,8 +71,8 @@ const filesOn = (disk: MemoryDisk): number =>
 const writtenTo = (disk: MemoryDisk): number =>
   [...disk.files].reduce((sum, [path, bytes]) => (path.endsWith('.blocks') ? sum + bytes.length : sum), 0);
 
-describe('logs that are rarely written, beside a busy one', () => {
-  it('keep few of its files, and everything that is theirs', async () => {
+describe('rarely written logs that share a shard with a busy log', () => {
+  it('pin few segment files, and keep all their entries', async () => {
     const disk = new MemoryDisk();
     const rare = ['r1', 'r2', 'r3', 'r4', 'r5'];
     const most: number[] = [];
@@ -92,11 +92,11 @@ describe('logs that are rarely written, beside a busy one', () => {
       }
       await instance.close();
     }
-    // Thirty times there were entries of theirs in a file that was the busy one's otherwise.
+    // Without reclamation, each of the thirty rounds would have pinned a segment file.
     expect(Math.max(...most)).toBeLessThan(13);
   });
 
-  it('are read while their entries are on the way, and opened again', async () => {
+  it('can be read and reopened while their entries are being moved to newer files', async () => {
     const disk = new MemoryDisk();
     const instance = await storageOn(disk).open({ id: 'n1', isShared: true });
     const busy = new Writer(await instance.openLog('busy'));
@@ -113,7 +113,7 @@ describe('logs that are rarely written, beside a busy one', () => {
       while (isFilling) expect(await rare.log.read({ from: 1, to: round, bytesMax: 1e9 })).toEqual(expected);
       if (round % 3 > 0) continue;
       await instance.closeLog?.('rare');
-      // It is moved closed as well.
+      // The entries of a closed log are moved too.
       if (round === 6) await busy.fill();
       rare.log = await instance.openLog('rare');
       expect(rare.log.recovered).toMatchObject({ lastIndex: round, damage: null });
@@ -122,7 +122,7 @@ describe('logs that are rarely written, beside a busy one', () => {
     expect(filesOn(disk)).toBeLessThan(5);
   });
 
-  it('have floors, votes and cuts as they were', async () => {
+  it('keep their compaction points, votes and truncations when their entries are moved', async () => {
     const disk = new MemoryDisk();
     let instance = await storageOn(disk).open({ id: 'n1' });
     const busy = new Writer(await instance.openLog('busy'));
@@ -140,7 +140,7 @@ describe('logs that are rarely written, beside a busy one', () => {
     const replaced = { ...command(2, 10), term: 2 };
     const votedFor = { id: 'n2', incarnation: '0123456789abcdef' };
     await write({ hardState: { term: 2, votedFor }, cutFrom: 2, entries: [replaced] });
-    // Nothing is left in it but who was voted for.
+    // This log has no entries left, only its hard state.
     const empty = new Writer(await instance.openLog('empty'));
     await empty.append(10);
     await empty.compact();
@@ -169,7 +169,7 @@ describe('logs that are rarely written, beside a busy one', () => {
   });
 });
 
-it('a log that is alone has nothing written again', async () => {
+it('file reclamation rewrites no blocks when a shard has only one log', async () => {
   const disk = new MemoryDisk();
   const instance = await storageOn(disk).open({ id: 'n1' });
   const log = new Writer(await instance.openLog('a'));
@@ -184,8 +184,8 @@ it('a log that is alone has nothing written again', async () => {
   expect(writtenTo(disk)).toBeLessThan(2 * SEGMENT_BYTES);
 });
 
-describe('a machine that stops while files are emptied', () => {
-  it('has every entry, in one place or another', async () => {
+describe('a crash while old segment files are being reclaimed', () => {
+  it('loses no acknowledged entry', async () => {
     const seen = new Set<number>();
     const stops = await stoppedEverywhere(async (fifth) => {
       const events = 5 * fifth;
@@ -195,7 +195,7 @@ describe('a machine that stops while files are emptied', () => {
         ['r1', 4],
         ['r2', 4],
       ]);
-      // The busy one fills some files, between them the others write one entry each.
+      // The busy log fills several files, and the other two write one entry each in between.
       await machine.live(
         async (storage) => {
           const instance = await storage.open({ id: 'n1' });
@@ -227,7 +227,7 @@ describe('a machine that stops while files are emptied', () => {
             await writer.append(10);
             told.set(group, writer.last);
           }
-          // Two turns of small writes: by then the others stand elsewhere.
+          // After these rounds of small writes, the other logs' entries have been moved.
           await busy.append(10);
           await instance.close();
         },
@@ -241,7 +241,8 @@ describe('a machine that stops while files are emptied', () => {
               const log = await instance.openLog(group);
               const { damage, lastIndex } = log.recovered;
               if (damage !== null) throw new Error(damage.report);
-              if (lastIndex < last) throw new Error(`${group} has ${lastIndex} entries of ${last}`);
+              if (lastIndex < last)
+                throw new Error(`${group} has ${lastIndex} entries, but ${last} were acknowledged`);
               expect(await read(log)).toEqual(
                 Array.from({ length: lastIndex }, (_, i) => command(i + 1, 10)),
               );
@@ -254,7 +255,7 @@ describe('a machine that stops while files are emptied', () => {
       return ended;
     });
     expect(stops).toBeGreaterThan(10);
-    // With all of the old files there, and with fewer.
+    // The crashes must have left different numbers of old files behind.
     expect(seen.size).toBeGreaterThan(2);
   });
 });

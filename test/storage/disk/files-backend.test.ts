@@ -6,7 +6,7 @@ import { block, bytesOf, found, open, seed, segmentsOf, text } from './one-shard
 const MIB = 1024 * 1024;
 
 describe('the files backend', () => {
-  it('begins another segment when one has grown, and finds the blocks of all', async () => {
+  it('starts a new segment when one is full, and scans the blocks of all segments', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, 1000);
     for (let number = 1; number <= 9; number += 1) await backend.append([block('a', number, text(400))]);
@@ -16,12 +16,12 @@ describe('the files backend', () => {
     expect(scan.stray.all).toBe('none');
   });
 
-  it('reads a segment of any size in pieces that fit into memory', async () => {
+  it('reads a large segment in pieces of at most 16 MiB', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk);
     await backend.append([block('a', 1, text(400))]);
     const path = '/s/000000000001.blocks';
-    // Of a write that was begun and never came to the disk.
+    // The zeros represent a write that extended the file but whose data never reached the disk.
     disk.files.set(path, Buffer.concat([bytesOf(disk, '000000000001.blocks'), Buffer.alloc(40 * MIB)]));
     const { open: openFile } = disk;
     const asked: number[] = [];
@@ -38,7 +38,7 @@ describe('the files backend', () => {
     expect(Math.max(...asked)).toBeLessThanOrEqual(16 * MIB);
   });
 
-  it('removes a segment once every group in it has moved on, and goes on reading the others', async () => {
+  it('deletes a segment once no group needs it, and keeps the others readable', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, 600);
     const places = [];
@@ -52,14 +52,14 @@ describe('the files backend', () => {
     await backend.dropBelow('b', 3);
     expect(await segmentsOf(disk)).toEqual([3, 4, 5, 6].map((n) => `00000000000${n}.blocks`));
     const kept = places[2]?.[0];
-    if (kept === undefined) throw new Error('no place');
+    if (kept === undefined) throw new Error('the append returned no location');
     expect((await backend.read(kept)).equals(block('a', 3, text(400)).bytes)).toBe(true);
     await backend.dropBelow('a', 100);
     await backend.dropBelow('b', 100);
     expect(await segmentsOf(disk)).toEqual(['000000000006.blocks']);
   });
 
-  it('cuts a torn tail anywhere, and never writes behind it', async () => {
+  it('ignores a tail torn at any length, and appends to a new segment instead of after it', async () => {
     const whole = block('a', 1, text(100));
     const last = block('a', 2, text(100));
     for (let length = 0; length < last.bytes.length; length += 1) {
@@ -84,7 +84,7 @@ describe('the files backend', () => {
     }
   });
 
-  it('takes a hole of zeros in the last commit for a tear, and in an earlier one for damage', async () => {
+  it('treats a zeroed sector as a torn write in the last commit, and as damage in an earlier one', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk);
     const first = block('a', 1, text(2000));
@@ -99,7 +99,7 @@ describe('the files backend', () => {
     expect(found((await open(disk)).scan)).toEqual(['b1', 'c1', 'a1 changed']);
   });
 
-  it('finds what follows a block whose header is damaged, and tells of bytes that nobody owns', async () => {
+  it('finds the blocks after a damaged header, and reports the unattributable bytes', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk);
     for (let number = 1; number <= 3; number += 1) await backend.append([block('a', number, text(50))]);
@@ -110,7 +110,7 @@ describe('the files backend', () => {
     expect([found(scan), scan.stray.all]).toEqual([['a1', 'a3'], 'damaged']);
   });
 
-  it('believes no length of a block that is not whole', async () => {
+  it('does not trust the length of a damaged block, and so finds the blocks after it', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk);
     const torn = block('a', 1, text(5000)).bytes.subarray(0, 700);
@@ -123,14 +123,14 @@ describe('the files backend', () => {
   });
 });
 
-describe('zeros that are written ahead of the next commits', () => {
+describe('preallocated zeros in a segment', () => {
   const name = '000000000001.blocks';
   const diskAhead = (): MemoryDisk & { zerosAheadBytes: number } =>
     Object.assign(new MemoryDisk(), { zerosAheadBytes: 64 * 1024 });
   const small = (number: number) => block('a', number, text(300));
   const [first, second] = [small(1).bytes, small(2).bytes];
 
-  it('keep the length of the file as it is for the small commits that follow', async () => {
+  it('let the following small commits leave the file length unchanged', async () => {
     const disk = diskAhead();
     const { backend } = await open(disk);
     await backend.append([small(1)]);
@@ -140,7 +140,7 @@ describe('zeros that are written ahead of the next commits', () => {
     expect(bytesOf(disk, name)).toEqual(Buffer.concat([first, second], length));
   });
 
-  it('go when the segment is closed, or followed by another', async () => {
+  it('are truncated when the segment is closed or the next one is started', async () => {
     const disk = diskAhead();
     const { backend } = await open(disk, 64 * 1024);
     for (let number = 1; number <= 200; number += 1) await backend.append([small(number)]);
@@ -152,7 +152,7 @@ describe('zeros that are written ahead of the next commits', () => {
     expect(Buffer.concat(bytes)).toEqual(Buffer.concat(blocks));
   });
 
-  it('that a killed process left are cut off before anything is appended, and by nobody who only looks', async () => {
+  it('left by a killed process are truncated before the next append, but not by a scan', async () => {
     const disk = diskAhead();
     const { backend } = await open(disk);
     await backend.append([small(1)]);
@@ -171,11 +171,11 @@ describe('zeros that are written ahead of the next commits', () => {
     expect(await segmentsOf(disk)).toEqual([name]);
   });
 
-  it('are done without where the disk has no room for them', async () => {
+  it('are skipped if the disk has no space for them', async () => {
     const appendTo = async (code: string): Promise<MemoryDisk> => {
       const disk = diskAhead();
       const { backend } = await open(disk);
-      // The file, its name, the write.
+      // The third disk operation is the write, after creating the file and syncing its name.
       disk.failAt(disk.changes + 3, code);
       await backend.append([small(1)]);
       await backend.append([small(2)]);
@@ -186,8 +186,8 @@ describe('zeros that are written ahead of the next commits', () => {
   });
 });
 
-describe('a segment that is removed while it is read', () => {
-  it('is closed once it is read, and holds up no one', async () => {
+describe('a segment that is deleted during a read', () => {
+  it('is closed only after the read finishes, without delaying the deletion', async () => {
     const disk = new MemoryDisk();
     const { open } = disk;
     let go = (): void => {};
@@ -202,7 +202,7 @@ describe('a segment that is removed while it is read', () => {
         read: async (offset, length) => {
           const bytes = await file.read(offset, length);
           await gate;
-          if (closed.includes(path)) throw new Error('closed under a read');
+          if (closed.includes(path)) throw new Error('the file was closed during a read');
           return bytes;
         },
         close: async () => {
@@ -216,12 +216,12 @@ describe('a segment that is removed while it is read', () => {
     await backend.scan({ isThorough: false });
     const [first] = await backend.append([block('a', 1, text(400))]);
     await backend.append([block('a', 2, text(400))]);
-    if (first === undefined) throw new Error('no place');
+    if (first === undefined) throw new Error('the append returned no location');
     const reading = backend.read(first);
     await backend.dropBelow('a', 2);
     expect(await segmentsOf(disk)).toEqual(['000000000002.blocks']);
     expect(closed).toEqual([]);
-    await expect(backend.read(first)).rejects.toThrow(/segment 000000000001.blocks is removed/);
+    await expect(backend.read(first)).rejects.toThrow(/segment 000000000001.blocks has been deleted/);
     go();
     expect((await reading).equals(block('a', 1, text(400)).bytes)).toBe(true);
     await backend.close();

@@ -6,7 +6,10 @@ import { type BackendName, Machine } from './machine.ts';
 const SEEDS = 25;
 const ROUNDS = 6;
 
-/** Where a floor lies, told by the log as it was before. */
+/**
+ * Classifies a write for the statistics: an append, a truncation, or a compaction relative to the end of the
+ * log.
+ */
 function kindOf(request: WriteRequest, end: number): string {
   const { floor } = request;
   if (floor === undefined) return request.cutFrom === undefined ? 'appends' : 'cuts';
@@ -15,7 +18,7 @@ function kindOf(request: WriteRequest, end: number): string {
 }
 
 describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: BackendName) => {
-  it('is what a list would be, whatever floors, cuts and openings follow one another', async () => {
+  it('matches an in-memory model under random appends, truncations, compactions and reopenings', async () => {
     const kinds = new Map<string, number>();
     for (let seed = 1; seed <= SEEDS; seed += 1) {
       const machine = new Machine({ seed, backend });

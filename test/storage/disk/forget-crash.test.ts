@@ -6,7 +6,9 @@ import { type BackendName, Machine, stoppedEverywhere } from './machine.ts';
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 const groups = ['a', 'b'];
 
-/** Votes, entries in several segments, a floor, a snapshot and a cluster. */
+/**
+ * Fills a storage with votes, entries in several segments, a compaction point, a snapshot and a cluster id.
+ */
 async function fill(storage: Storage): Promise<StorageIdentity> {
   const instance = await storage.open({ id: 'n1' });
   await instance.adoptCluster('00000000000000aa');
@@ -49,9 +51,9 @@ async function isEmpty(instance: StorageInstance): Promise<boolean> {
 }
 
 describe.each(['files', 'level'] as const)(
-  'a machine that stops while a storage of the %s backend is forgotten',
+  'a crash while a storage of the %s backend is being wiped',
   (backend: BackendName) => {
-    it('has the old one, whole, or another that is empty', async () => {
+    it('leaves either the old storage intact or a new, empty one', async () => {
       const seen = new Map<string, number>();
       await stoppedEverywhere(async (events) => {
         const machine = new Machine({ seed: 1000 + events, backend });
@@ -72,7 +74,7 @@ describe.each(['files', 'level'] as const)(
           },
           { events, power },
         );
-        // The next opening may stop too. It knows nothing of what the one before it was about.
+        // The next open may crash too. It does not pass `forget`.
         const secondStop = machine.simulation.random.stream('second stop').integer(0, 120);
         const remember = async (storage: Storage): Promise<void> => {
           const { identity } = await storage.open({ id: 'n1' });
@@ -84,21 +86,24 @@ describe.each(['files', 'level'] as const)(
             const instance = await storage.open({ id: 'n1' });
             const { incarnation, boot } = instance.identity;
             const isOld = incarnation === forget;
-            if (isOld && told !== undefined) throw new Error('the old one is back');
-            if (told !== undefined && told.incarnation !== incarnation) throw new Error('it is a third one');
-            if (told !== undefined && told.boot >= boot) throw new Error(`boot ${boot} came again`);
+            if (isOld && told !== undefined)
+              throw new Error('the old incarnation came back after the new one was reported');
+            if (told !== undefined && told.incarnation !== incarnation)
+              throw new Error('a third incarnation appeared');
+            if (told !== undefined && told.boot >= boot) throw new Error(`boot number ${boot} was reused`);
             const isRight = isOld ? await isWhole(instance) : await isEmpty(instance);
-            if (!isRight) throw new Error(`${isOld ? 'the old' : 'the new'} one is a mixture`);
+            if (!isRight)
+              throw new Error(`${isOld ? 'the old' : 'the new'} storage has a mix of old and wiped data`);
             seen.set(isOld ? 'old' : 'new', (seen.get(isOld ? 'old' : 'new') ?? 0) + 1);
           },
           { power: true },
         );
-        // Asked again, it is forgotten once, however often it was tried.
+        // Passing `forget` again must end with a wiped storage, however many attempts came before.
         await machine.live(
           async (storage) => {
             const instance = await storage.open({ id: 'n1', forget });
             if (instance.identity.incarnation === forget || !(await isEmpty(instance)))
-              throw new Error('not forgotten');
+              throw new Error('the storage was not wiped');
           },
           { power: true },
         );

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { HardStateFiles } from '../../../src/storage/disk/hard-state-file.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
-it('the longest hard state fits its slot, and comes back with what it says is missing', async () => {
+it('the largest possible hard state fits its slot, and reads back with its `missing` field', async () => {
   const disk = new MemoryDisk();
   await disk.makeDirectory('/data');
   const most = Number.MAX_SAFE_INTEGER;

@@ -36,7 +36,11 @@ async function* lines({ stdout }: Pick<ChildProcess, 'stdout'>): AsyncGenerator<
   yield* createInterface({ input: stdout });
 }
 
-/** Kills it in the middle of its work. @returns the payloads of what was acknowledged, by index. */
+/**
+ * Kills the writer process in the middle of its work.
+ *
+ * @returns the payloads of the acknowledged entries, by index.
+ */
 async function killAfter(child: ChildProcess, acknowledgements: number): Promise<Map<number, string>> {
   const acknowledged = new Map<number, string>();
   for await (const line of lines(child)) {
@@ -55,7 +59,7 @@ describe.each([
   ['files', 'gzip'],
   ['level', 'none'],
 ] as const)('a process writing to the %s backend, codec %s', (backend, codec) => {
-  it(`finds what it acknowledged after each of ${KILLS} kills with SIGKILL`, async () => {
+  it(`keeps every acknowledged entry after each of ${KILLS} kills with SIGKILL`, async () => {
     const acknowledged = new Map<number, string>();
     for (let kill = 1; kill <= KILLS; kill += 1) {
       const told = await killAfter(start(backend, codec), 100 + 37 * kill);
@@ -71,13 +75,13 @@ describe.each([
         ]),
       );
       for (const [index, payload] of acknowledged) expect(found.get(index)).toBe(payload);
-      // No more than what was under way: four writers, one entry each.
+      // At most the in-flight entries are extra: one for each of the four writers, per kill.
       expect(found.size - acknowledged.size).toBeLessThanOrEqual(4 * kill);
       await instance.close();
     }
   });
 
-  it('is refused while another process holds the directory, and not after that one is gone', async () => {
+  it('is refused while another process holds the directory, and the lock is released when the holder is killed', async () => {
     const instance = await fileStorage({ directory, backend, codec }).open({ id: 'n1' });
     for await (const line of lines(start(backend, codec))) expect(line).toBe('failed in-use');
     await instance.close();
@@ -93,22 +97,23 @@ describe.each([
   });
 });
 
-// POSIX takes a process's lock back when it closes any descriptor of the file. Only Linux has what makes up for it.
+// POSIX releases a process's lock when it closes any descriptor of the file. Only Linux offers a way around
+// that.
 describe.runIf(process.platform === 'linux')('a directory stays locked', () => {
   const refused = async (opener: Pick<ChildProcess, 'stdout'>): Promise<void> => {
     for await (const line of lines(opener)) expect(line).toBe('failed in-use');
   };
 
-  it('when its own holder copies it', async () => {
+  it('when the process that holds it copies it', async () => {
     const instance = await fileStorage({ directory }).open({ id: 'n1' });
     await cp(directory, `${directory}.copy`, { recursive: true });
     await refused(start('files', 'none'));
-    // Nobody holds the copy.
+    // The copy is not locked.
     await (await fileStorage({ directory: `${directory}.copy` }).open({ id: 'n1' })).close();
     await instance.close();
   });
 
-  it('when another thread of its holder tried to open it', async () => {
+  it('when another thread of the holding process tries to open it', async () => {
     const instance = await fileStorage({ directory }).open({ id: 'n1' });
     await refused(new Worker(WRITER, { argv: [directory, 'files', 'none'], stdout: true }));
     await refused(start('files', 'none'));

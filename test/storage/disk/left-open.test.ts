@@ -4,7 +4,10 @@ import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
-/** Knows the files that are open; fails so many reads from the given one on, and every close of a file after it. */
+/**
+ * A disk that tracks its open files. It fails `count` reads starting with read number `from`, and every close
+ * from then on.
+ */
 class TroubledDisk extends MemoryDisk {
   readonly opened = new Set<string>();
   reads = 0;
@@ -52,8 +55,8 @@ async function written(): Promise<TroubledDisk> {
 const storageOn = (disk: Disk) =>
   fileStorage({ directory: '/d', segmentBytes: 512, doors: { ...nodeStorageDoors(), disk } });
 
-describe.each([1, 5])('a storage of which %i reads in a row fail as it is opened', (count) => {
-  it('leaves no file open and no lock, wherever they fail', async () => {
+describe.each([1, 5])('a storage that hits %i consecutive read errors while opening', (count) => {
+  it('leaves no file open and no lock held, whichever reads fail', async () => {
     const disk = await written();
     let refusals = 0;
     for (let from = 1; ; from += 1) {

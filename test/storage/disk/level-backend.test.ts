@@ -6,7 +6,10 @@ import { block, seed } from './one-shard.ts';
 
 const MIB = 1024 * 1024;
 
-/** What is asked of a database, in order, by the first letter of the keys' group. */
+/**
+ * A fake database that logs its `clear` and `compactRange` calls, abbreviating keys as group letter and block
+ * number.
+ */
 function recorded(asked: string[]): Database {
   const names = (key: Uint8Array): string =>
     `${String.fromCharCode(key[0] ?? 0)}${Buffer.from(key).readUInt32BE(6)}`;
@@ -24,20 +27,25 @@ function recorded(asked: string[]): Database {
 it.each([
   [4, null],
   [5, 'the database in shard-0 cannot be read, so all of its blocks are missing: EIO: read 000005.ldb'],
-])('a database of which a table fails %i reads in a row is missing: %s', async (failing, unreadable) => {
-  let tries = 0;
-  const open = async (): Promise<void> => {
-    tries += 1;
-    if (tries > failing) return;
-    const cause = Object.assign(new Error('EIO: read 000005.ldb'), { code: 'EIO' });
-    throw Object.assign(new Error('Database failed to open', { cause }), { code: 'LEVEL_DATABASE_NOT_OPEN' });
-  };
-  const database = { open, iterator: () => [] } as unknown as Database;
-  const doors = { disk: new MemoryDisk(), openDatabase: () => database };
-  expect(await new LevelBackend(doors, '/d/shard-0', seed).scan()).toMatchObject({ unreadable });
-});
+])(
+  'opening a LevelDB is retried on EIO, and after %i consecutive failures the scan reports: %s',
+  async (failing, unreadable) => {
+    let tries = 0;
+    const open = async (): Promise<void> => {
+      tries += 1;
+      if (tries > failing) return;
+      const cause = Object.assign(new Error('EIO: read 000005.ldb'), { code: 'EIO' });
+      throw Object.assign(new Error('Database failed to open', { cause }), {
+        code: 'LEVEL_DATABASE_NOT_OPEN',
+      });
+    };
+    const database = { open, iterator: () => [] } as unknown as Database;
+    const doors = { disk: new MemoryDisk(), openDatabase: () => database };
+    expect(await new LevelBackend(doors, '/d/shard-0', seed).scan()).toMatchObject({ unreadable });
+  },
+);
 
-it('LevelDB is told to give back the room of what was removed, of all groups, once it is worth it', async () => {
+it('the level backend compacts the deleted ranges of all groups once enough has been written', async () => {
   const asked: string[] = [];
   const backend = new LevelBackend(
     { disk: new MemoryDisk(), openDatabase: () => recorded(asked) },

@@ -8,14 +8,14 @@ import { EntriesGone } from '../../../src/storage/errors.ts';
 interface State {
   readonly hardState: HardState;
   readonly floor: LogFloor;
-  /** Those after the floor. */
+  /** The entries after the compaction point. */
   readonly entries: readonly Entry[];
 }
 
 /**
- * What one log may look like after a crash, told by the simplest means: the whole state after each write
- * since the last opening. The hard state of a write may be found without its entries, and those without
- * its floor, since they become durable in that order, but nothing without the writes before it.
+ * A reference model of the states that one log may have after a crash. It keeps the full state after each
+ * write since the last open. A write's hard state, entries and compaction point become durable in that order,
+ * so any prefix of them may be found, but never without all earlier writes.
  */
 export class LogModel {
   readonly group: string;
@@ -26,7 +26,7 @@ export class LogModel {
       entries: [],
     },
   ];
-  /** The last state that was acknowledged. */
+  /** The position in `#states` of the last acknowledged state. */
   #acknowledged = 0;
   #payloads = 0;
 
@@ -34,7 +34,7 @@ export class LogModel {
     this.group = group;
   }
 
-  /** A random write that continues the log. */
+  /** Generates a random write that is valid for the current log. */
   next(
     random: SimulatedRandom,
     writeId: RequestId,
@@ -75,13 +75,16 @@ export class LogModel {
       },
       acknowledge: () => {
         if (states !== this.#states) throw new Error('a write of an earlier generation was acknowledged');
-        if (number !== this.#acknowledged + 1) throw new Error(`write ${number} came out of order`);
+        if (number !== this.#acknowledged + 1)
+          throw new Error(`write ${number} was acknowledged out of order`);
         this.#acknowledged = number;
       },
     };
   }
 
-  /** @throws Error when what was found is not what some admissible prefix of the writes made. */
+  /**
+   * @throws Error if the recovered log matches no prefix of the writes that includes all acknowledged ones.
+   */
   async checkRecovered(log: LogStorage): Promise<void> {
     const { recovered } = log;
     const from = recovered.floor.index + 1;
@@ -113,13 +116,18 @@ export class LogModel {
     const terms = found.entries.map(({ index, term }) => ({ index, term }));
     for (const { index, term } of terms) {
       const run = recovered.runs.filter(({ firstIndex }) => firstIndex <= index).at(-1);
-      if (run?.term !== term) throw new Error(`entry ${index} has term ${term}, its run says ${run?.term}`);
+      if (run?.term !== term)
+        throw new Error(`entry ${index} has term ${term}, but its term run has ${run?.term}`);
     }
     this.#states = [found];
     this.#acknowledged = 0;
   }
 
-  /** Once every write is acknowledged. @throws Error when reading does not show what was written. */
+  /**
+   * Checks an open log after all writes have been acknowledged.
+   *
+   * @throws Error if reading does not return what was written.
+   */
   async checkLive(log: LogStorage): Promise<void> {
     const { floor, entries } = this.#last;
     const end = floor.index + entries.length;
@@ -132,13 +140,14 @@ export class LogModel {
     }
     for (const index of [floor.index, end + 1]) {
       const gone = await log.read({ from: index, to: index, bytesMax: 1 }).catch((error: unknown) => error);
-      if (!(gone instanceof EntriesGone)) throw new Error(`entry ${index} is there, or not gone: ${gone}`);
+      if (!(gone instanceof EntriesGone))
+        throw new Error(`reading entry ${index} should have failed with EntriesGone, but gave: ${gone}`);
     }
   }
 
   get #last(): State {
     const last = this.#states.at(-1);
-    if (last === undefined) throw new Error('a model without a state');
+    if (last === undefined) throw new Error('the model has no state');
     return last;
   }
 
@@ -155,7 +164,10 @@ function isAt(entry: Entry, { index, term }: { readonly index: number; readonly 
   return entry.index === index && entry.term === term;
 }
 
-/** Where it is, within the log, at its end, beyond it, or where the log has another term. */
+/**
+ * Picks a random compaction point: unchanged, within the log, at its end, beyond it, or with a conflicting
+ * term.
+ */
 function nextFloor(
   floor: LogFloor,
   entries: readonly Entry[],
@@ -170,7 +182,7 @@ function nextFloor(
     const end = floor.index + entries.length;
     return { index: end + random.integer(1, 20), term: ownTerm, configuration };
   }
-  // Terms never go back in a log, so one of another term may only be of a later one.
+  // Terms never decrease, so a conflicting compaction point must have a higher term.
   if (way === 2) return { index: entry.index, term: random.integer(entry.term, ownTerm + 1), configuration };
   return { index: entry.index, term: entry.term, configuration };
 }

@@ -23,7 +23,7 @@ const command = (index: number): Entry => ({
 const range = (from: number, to: number): number[] =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i);
 
-/** A block for each entry up to `last`, snapshots of some, and the floor that the last of them allows. */
+/** A log with one block per entry up to `last`, snapshots at the given indexes, and a compaction point. */
 class Place {
   readonly machine: Machine;
   #boot = 0;
@@ -91,36 +91,39 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
   it.each([
     { what: 'missing', strike: (machine: Machine) => machine.lose(isSnapshot) },
     { what: 'damaged', strike: (machine: Machine) => machine.strikeLive(stateOf(8)) },
-  ])('since it is $what lacks what that held, knows its end, and is left as it is', async ({ strike }) => {
-    const place = await new Place(backend).written({ last: 10, snapshots: [8], floor: 8 });
-    strike(place.machine);
-    const before = place.machine.logs();
-    for (let opening = 0; opening < 2; opening += 1) {
-      await place.open(async (log, instance) => {
-        const { damage, ...rest } = log.recovered;
-        expect(rest).toMatchObject({
-          floor: { index: 0, term: 0, configuration: null },
-          lastIndex: 0,
-          runs: [],
-          configurations: [],
+  ])(
+    "reports the snapshot's entries as a hole, keeps its end, and is not modified, when the snapshot is $what",
+    async ({ strike }) => {
+      const place = await new Place(backend).written({ last: 10, snapshots: [8], floor: 8 });
+      strike(place.machine);
+      const before = place.machine.logs();
+      for (let opening = 0; opening < 2; opening += 1) {
+        await place.open(async (log, instance) => {
+          const { damage, ...rest } = log.recovered;
+          expect(rest).toMatchObject({
+            floor: { index: 0, term: 0, configuration: null },
+            lastIndex: 0,
+            runs: [],
+            configurations: [],
+          });
+          expect(damage).toMatchObject({
+            holes: [{ from: 1, to: 8, anchor: { index: 8, term: 2 } }],
+            end: { index: 10, term: 2 },
+            configuration,
+          });
+          expect(damage?.report).toMatch(
+            /^shard \d, group a: the log begins after entry 8, but there is no intact snapshot at or after that index; missing .* entries 1 to 8\. The log continues to index 10$/,
+          );
+          expect(await instance.snapshots('a').latest()).toBeNull();
+          expect(await indexesOf(log, 9, 10)).toEqual([9, 10]);
+          expect([8, 9, 10].map((index) => log.termAt(index))).toEqual([null, 2, 2]);
         });
-        expect(damage).toMatchObject({
-          holes: [{ from: 1, to: 8, anchor: { index: 8, term: 2 } }],
-          end: { index: 10, term: 2 },
-          configuration,
-        });
-        expect(damage?.report).toMatch(
-          /^shard \d, group a: the log begins after entry 8, and there is no whole snapshot of that entry or a later one; missing .* entries 1 to 8\. It goes on to index 10$/,
-        );
-        expect(await instance.snapshots('a').latest()).toBeNull();
-        expect(await indexesOf(log, 9, 10)).toEqual([9, 10]);
-        expect([8, 9, 10].map((index) => log.termAt(index))).toEqual([null, 2, 2]);
-      });
-      expect(place.machine.logs()).toEqual(before);
-    }
-  });
+        expect(place.machine.logs()).toEqual(before);
+      }
+    },
+  );
 
-  it('and which holds nothing after it still knows its end', async () => {
+  it('still reports its last index and term if it has no entries after the snapshot', async () => {
     const place = await new Place(backend).written({ last: 10, snapshots: [10], floor: 10 });
     place.machine.lose(isSnapshot);
     await place.open(async (log) => {
@@ -132,10 +135,10 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('begins after an older one that is there', async () => {
+  it('starts after an older snapshot if one is still there', async () => {
     const place = await new Place(backend).written({ last: 10, snapshots: [3], floor: 3 });
     await place.open(async (log, instance) => {
-      // Held, as by a backup, so that it stays when the next one and its floor come.
+      // Hold the snapshot, as a backup would, so that it survives the next snapshot and compaction.
       const latest = await instance.snapshots('a').latest();
       if (latest === null) throw new Error('no snapshot');
       await instance.snapshots('a').hold(latest);
@@ -150,7 +153,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('needs nothing where a later one is whole, or the log reaches back to an older one', async () => {
+  it('is undamaged if the log still reaches back to an older intact snapshot', async () => {
     const place = await new Place(backend).written({ last: 10, snapshots: [4, 8], floor: 4 });
     place.machine.strikeLive(stateOf(8));
     await place.open(async (log, instance) => {
@@ -159,7 +162,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('is filled from its end, over openings, and then begins with the first entry', async () => {
+  it('can be repaired backwards across reopenings, and then starts at the first entry', async () => {
     const place = await new Place(backend).written({ last: 10, snapshots: [8], floor: 8 });
     place.machine.lose(isSnapshot);
     await place.open(async (log) => {
@@ -192,7 +195,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
         expect(await indexesOf(log, 1, 11)).toEqual(range(1, 11));
       });
     }
-    // A snapshot of its own lies before the floor on the disk, which then goes back to it.
+    // A new snapshot below the stored compaction point moves that point back.
     await place.open(async (log, instance) => {
       await place.take(instance, 6);
       await place.write(log, { entries: [], floor: { index: 6, term: 2, configuration } });
@@ -203,7 +206,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it("takes a leader's log from its beginning where nobody else has what is missing", async () => {
+  it("accepts a leader's log from index 1 instead of a repair", async () => {
     const place = await new Place(backend).written({ last: 10, snapshots: [8], floor: 8 });
     place.machine.lose(isSnapshot);
     const hardState = { term: 3, votedFor: null, missing };
@@ -211,7 +214,8 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
       await place.write(log, { hardState, cutFrom: 1, entries: [] });
       await place.write(log, { entries: range(1, 4).map(command) });
     });
-    // What the floor says stays true: its entry is committed, whatever is held of what lies before.
+    // The stored compaction point still shows that its entry is committed, so entries up to it count as
+    // missing.
     await place.open(async (log) => {
       expect(log.recovered).toMatchObject({ lastIndex: 4, hardState: { missing } });
       expect(log.recovered.damage).toMatchObject({
@@ -227,9 +231,9 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
   });
 
   it.each([
-    { what: 'further on than its end', index: 12 },
-    { what: 'that its floor was before', index: 6 },
-  ])("begins after a leader's snapshot $what, and nothing is missing", async ({ index }) => {
+    { what: 'beyond the end of the log', index: 12 },
+    { what: 'below the old compaction point', index: 6 },
+  ])("is undamaged after installing a leader's snapshot $what", async ({ index }) => {
     const place = await new Place(backend).written({ last: 10, snapshots: [8], floor: 8 });
     place.machine.lose(isSnapshot);
     const term = termOf(index);
@@ -248,7 +252,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('and blocks behind it as well lacks both', async () => {
+  it('reports two holes if a later block is corrupt too', async () => {
     const place = await new Place(backend).written({ last: 12, snapshots: [6], floor: 6 });
     place.machine.lose(isSnapshot);
     place.machine.strike(textOf(9), 'flipped');
@@ -262,7 +266,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('and its end as well does not know its end', async () => {
+  it('reports an unknown end if its last block is corrupt too', async () => {
     const place = await new Place(backend).written({ last: 12, snapshots: [6], floor: 6 });
     place.machine.lose(isSnapshot);
     place.machine.strike(textOf(12), 'flipped');
@@ -281,9 +285,9 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('before its floor was written, and behind its end, does not know its end', async () => {
+  it('reports an unknown end if the snapshot lay beyond the log and its compaction point was not written yet', async () => {
     const place = await new Place(backend).written({ last: 6, snapshots: [4], floor: 4 });
-    // As a leader sent it: from then on it was acknowledged, and the machine stopped.
+    // Simulate a leader's snapshot that was stored and acknowledged just before the machine stopped.
     await place.open((_log, instance) => place.take(instance, 9));
     place.machine.strikeLive(stateOf(9));
     const unknown = { term: 2, index: null };
@@ -291,7 +295,9 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
       expect((await instance.snapshots('a').latest())?.index).toBe(4);
       expect(log.recovered).toMatchObject({ floor: { index: 4 }, lastIndex: 6 });
       expect(log.recovered.damage).toMatchObject({ holes: [], end: null });
-      expect(log.recovered.damage?.report).toMatch(/after index 6\. Why: the snapshot of entry 9 is damaged/);
+      expect(log.recovered.damage?.report).toMatch(
+        /after index 6\. Cause: the snapshot at index 9 is damaged/,
+      );
       await place.write(log, {
         hardState: { term: 2, votedFor: null, missing: unknown },
         entries: [command(7), command(8)],
@@ -305,11 +311,11 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
       });
       await place.write(log, { entries: [command(9)] });
     });
-    // As much is held as it may have stood for.
+    // The log now holds every entry that the damaged snapshot could have included.
     await place.open(async (log) => expect(log.recovered).toMatchObject({ lastIndex: 9, damage: null }));
   });
 
-  it.each([true, false])('is repaired over a crash at any moment, with power lost: %s', async (power) => {
+  it.each([true, false])('can be repaired despite a crash at any moment (power loss: %s)', async (power) => {
     await stoppedEverywhere(async (events) => {
       const place = await new Place(backend).written({ last: 6, snapshots: [4], floor: 4 });
       place.machine.lose(isSnapshot);

@@ -11,10 +11,10 @@ import { fileStorage, type Storage, type StorageDoors } from '../../../src/stora
 
 export type BackendName = 'files' | 'level';
 
-/** What a medium does to a block. */
+/** The ways in which a test can damage a stored block. */
 export type Strike = 'flipped' | 'zeroed' | 'removed';
 
-/** One simulated machine with one storage on it, for tests that stop it at each of its steps. */
+/** A simulated machine with one storage, for tests that crash it at each step. */
 export class Machine {
   readonly simulation: Simulation;
   readonly device: SimulatedDevice;
@@ -34,18 +34,25 @@ export class Machine {
     this.#backend = backend;
   }
 
-  /** What is in a database as a program would read it now. */
+  /** Returns the number of records currently in a simulated LevelDB. */
   recordsIn(directory: string): number {
     return this.#databases.inspect(directory)?.length ?? 0;
   }
 
-  /** All that is kept of logs: blocks, floors, marks. */
+  /**
+   * Serializes all stored log data (blocks, compaction points and watermarks), so that a test can detect
+   * changes.
+   */
   logs(): unknown {
     const files = this.#disk.copy().files.filter(([path]) => /shard-|floor-|mark/.test(path));
     return JSON.stringify([files, this.#databases.copy()]);
   }
 
-  /** Damages the block that has this text in it, between two lives. @throws Error when there is none. */
+  /**
+   * Damages the block that contains `text`. Call it while no process is running.
+   *
+   * @throws Error unless exactly one file or record contains the text.
+   */
   strike(text: string, how: Strike): void {
     const struck = { count: 0 };
     const inFile = (bytes: Uint8Array): Uint8Array => strikeWithin(Buffer.from(bytes), text, how, struck);
@@ -60,16 +67,17 @@ export class Machine {
         return [directory, left.filter(({ value }) => value.length > 0)] as const;
       }),
     );
-    if (struck.count !== 1) throw new Error(`${struck.count} blocks have the text ${text}`);
+    if (struck.count !== 1)
+      throw new Error(`expected one block with the text ${text}, found ${struck.count}`);
   }
 
-  /** Files that are not there any more, between two lives. */
+  /** Deletes the matching files. Call it while no process is running. */
   lose(isLost: (path: string) => boolean): void {
     const { folders, files } = this.#disk.copy();
     this.#disk.replace({ folders, files: files.filter(([path]) => !isLost(path)) });
   }
 
-  /** Flips a bit of this text in a file, whoever has it open. */
+  /** Flips a bit of `text` in each file that contains it, even while a process has the file open. */
   strikeLive(text: string): void {
     for (const [path, bytes] of this.#disk.copy().files) {
       const at = Buffer.from(bytes).indexOf(text);
@@ -78,11 +86,11 @@ export class Machine {
   }
 
   /**
-   * Runs a process until it ends by itself, or for `events` events; then it is killed, and loses power
-   * if `power` says so.
+   * Runs a simulated process until it finishes, or for at most `events` events. It is then killed, and
+   * unsynced data is lost if `power` is true.
    *
-   * @returns whether it ended by itself.
-   * @throws what the body threw.
+   * @returns whether the process finished by itself.
+   * @throws any error that `body` threw.
    */
   async live(
     body: (storage: Storage, disk: Disk, doors: StorageDoors) => Promise<void>,
@@ -123,22 +131,23 @@ export class Machine {
 }
 
 /**
- * Tries a story with a crash after each event of its part under test, until one gets to its end. The story
- * gives that part `events` and says whether it ended by itself.
+ * Runs a scenario repeatedly, crashing after 0, 1, 2, ... events, until a run finishes without being
+ * interrupted. The scenario must limit the step under test to `events`, and return whether that step
+ * finished.
  */
 export async function stoppedEverywhere(story: (events: number) => Promise<boolean>): Promise<number> {
   for (let events = 0; ; events += 1) {
     try {
       if (await story(events)) return events;
     } catch (error) {
-      throw new Error(`stopped after ${events} events: ${error instanceof Error ? error.message : error}`, {
+      throw new Error(`crashed after ${events} events: ${error instanceof Error ? error.message : error}`, {
         cause: error,
       });
     }
   }
 }
 
-/** Blocks stand one after another, each from one magic to the next. */
+/** Damages the block that contains `text`. A block is taken to extend from one block magic to the next. */
 function strikeWithin(bytes: Buffer, text: string, how: Strike, struck: { count: number }): Buffer {
   const at = bytes.indexOf(text);
   if (at === -1) return bytes;

@@ -1,11 +1,11 @@
 import type { Disk, DiskFile, DiskSpace } from '../../../src/doors/disk.ts';
 
-/** A file system in memory that can be copied, damaged, and made to fail at its nth write or sync. */
+/** An in-memory file system that can be copied, damaged, and made to fail at its nth write or sync. */
 export class MemoryDisk implements Disk {
   readonly files: Map<string, Buffer>;
   readonly #folders: Set<string>;
   readonly #locks = new Set<string>();
-  /** Operations that change something, so far. */
+  /** The number of modifying operations so far. */
   changes = 0;
   #failAt = Number.POSITIVE_INFINITY;
   #code = 'EIO';
@@ -15,7 +15,10 @@ export class MemoryDisk implements Disk {
     this.#folders = new Set(from === undefined ? ['/'] : from.#folders);
   }
 
-  /** The change with this number fails, halfway if it is a write; those before and after it succeed. */
+  /**
+   * Makes the modifying operation with this number fail; a write is applied halfway first. All others
+   * succeed.
+   */
   failAt(change: number, code: string): void {
     this.#failAt = change;
     this.#code = code;
@@ -53,7 +56,7 @@ export class MemoryDisk implements Disk {
     }
   }
 
-  /** What `space` tells. */
+  /** The free space that `space` reports. */
   freeBytes = Number.POSITIVE_INFINITY;
 
   async space(): Promise<DiskSpace> {

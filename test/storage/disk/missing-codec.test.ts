@@ -31,7 +31,7 @@ async function fill(storage: Storage, from: number): Promise<void> {
 }
 
 describe.each(['files', 'level'] as const)('a log of the %s backend compressed with zstd', (backend) => {
-  it('is refused by a machine without zstd, which says what is needed and changes nothing', async () => {
+  it('is refused without changes on a platform without zstd, with a message naming the required Node versions', async () => {
     const machine = new Machine({ seed: 1, backend });
     await machine.live((_, __, doors) => fill(storageWith(doors, backend, 'zstd'), 1), { power: false });
     for (let time = 0; time < 2; time += 1) {
@@ -62,7 +62,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend compressed w
     );
   });
 
-  it('is opened by it once a snapshot has made the compressed blocks useless', async () => {
+  it('opens on a platform without zstd once all compressed blocks have been compacted away', async () => {
     const machine = new Machine({ seed: 1, backend });
     await machine.live(
       async (_, __, doors) => {
@@ -85,8 +85,8 @@ describe.each(['files', 'level'] as const)('a log of the %s backend compressed w
   });
 });
 
-describe('a log of very many blocks compressed with zstd', () => {
-  it('is refused as one of a few is', () => {
+describe('a log with 200,000 zstd blocks', () => {
+  it('is refused on a platform without zstd just like a small one', () => {
     const header = {
       group: 'a',
       firstIndex: 1,
@@ -115,8 +115,8 @@ describe('a log of very many blocks compressed with zstd', () => {
   });
 });
 
-describe('the option zstd', () => {
-  it('is refused by a machine without it, which says what is needed', async () => {
+describe('the zstd codec option', () => {
+  it('is refused on a platform without zstd, with a message naming the required Node versions', async () => {
     const machine = new Machine({ seed: 1, backend: 'files' });
     await machine.live(
       async (_, __, doors) => {

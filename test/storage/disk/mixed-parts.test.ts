@@ -13,7 +13,10 @@ const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retir
 const shards = (disk: MemoryDisk): string[] =>
   [...disk.files.keys()].filter((path) => path.includes('shard'));
 
-/** One term of a life: a vote, entries, a cut, and a floor if it is to have one. */
+/**
+ * Writes one term's worth of data: a vote, entries, a truncation, and a compaction point if `hasFloor` is
+ * set.
+ */
 async function live(log: LogStorage, truth: Truth, term: number, hasFloor: boolean): Promise<void> {
   const end = log.recovered.lastIndex;
   const write = (change: Change): Promise<void> => truth.write(log, change);
@@ -30,8 +33,8 @@ async function live(log: LogStorage, truth: Truth, term: number, hasFloor: boole
 }
 
 /**
- * The disk after each of some lives. With `segments` each has a segment of its own, since the one before was
- * torn, and no floor removes any.
+ * Returns a copy of the disk after each of `count` process runs. With `segments`, each run ends in a torn
+ * write so that the next starts a new segment, and nothing is compacted.
  */
 async function lives(count: number, segments = false): Promise<{ stages: MemoryDisk[]; truth: Truth }> {
   const disk = new MemoryDisk();
@@ -47,14 +50,17 @@ async function lives(count: number, segments = false): Promise<{ stages: MemoryD
   return { stages, truth };
 }
 
-/** What a process leaves that was killed while it appended: the first bytes of a block. */
+/** Appends the first bytes of a block, as a process that is killed during an append leaves them. */
 function begin(disk: MemoryDisk): void {
   const last = shards(disk).sort().at(-1) ?? '';
   const bytes = disk.files.get(last) ?? Buffer.alloc(0);
   disk.files.set(last, Buffer.concat([bytes, bytes.subarray(0, 30)]));
 }
 
-/** What the log says of itself, or the reason the storage was refused with; a word that is not true fails the test. */
+/**
+ * Opens the storage and returns the log's outcome, or the refusal reason. Fails the test if the log reports
+ * wrong data.
+ */
 async function outcomeOf(disk: MemoryDisk, truth: Truth, what: string): Promise<string> {
   try {
     const instance = await storageOn(disk).open({ id: 'n1' });
@@ -71,11 +77,11 @@ async function outcomeOf(disk: MemoryDisk, truth: Truth, what: string): Promise<
 
 function last({ stages }: { readonly stages: readonly MemoryDisk[] }): MemoryDisk {
   const stage = stages.at(-1);
-  if (stage === undefined) throw new Error('no life');
+  if (stage === undefined) throw new Error('there is no disk stage');
   return stage;
 }
 
-/** The parts that a careless restore or copy may take from elsewhere. */
+/** The parts of a directory that a careless restore or copy might take from elsewhere. */
 const parts = {
   identity: /\/identity$/,
   'hard states': /\/hard-state-/,
@@ -86,7 +92,7 @@ const parts = {
   blocks: /\/shard-/,
 } as const;
 
-/** `disk`, with one part as `other` has it. */
+/** Returns a copy of `disk` in which one part is replaced by that of `other`. */
 function mixed(disk: MemoryDisk, other: MemoryDisk, part: RegExp): MemoryDisk {
   const copy = new MemoryDisk(disk);
   for (const path of [...copy.files.keys()]) if (part.test(path)) copy.files.delete(path);
@@ -94,8 +100,8 @@ function mixed(disk: MemoryDisk, other: MemoryDisk, part: RegExp): MemoryDisk {
   return copy;
 }
 
-describe('a directory of which one part is of an earlier day', () => {
-  it('is exact, tells what is missing, or is refused: never other data', async () => {
+describe('a directory in which one part was rolled back to an older version', () => {
+  it('opens with the exact data, reports what is missing, or is refused, but never returns wrong data', async () => {
     const { stages, truth } = await lives(3);
     const now = last({ stages });
     const outcomes: Record<string, string[]> = {};
@@ -106,29 +112,29 @@ describe('a directory of which one part is of an earlier day', () => {
       }
     }
     expect(outcomes).toEqual({
-      // Its boot goes back, which the other members notice.
+      // The boot number goes backwards, which the other members detect.
       identity: ['exact', 'exact'],
       'hard states': ['damaged', 'damaged'],
       'first hard state': ['exact', 'exact'],
       'second hard state': ['exact', 'exact'],
-      // The blocks themselves tell up to where they were durable.
+      // The blocks themselves record which earlier blocks were durable.
       mark: ['exact', 'exact'],
       floor: ['damaged', 'damaged'],
       blocks: ['tail-lost', 'tail-lost'],
     });
   });
 
-  it('has lost its tail though the blocks came back together with their mark', async () => {
+  it('reports a lost tail even if the blocks and the durability watermark were rolled back together', async () => {
     const { stages, truth } = await lives(3);
     const [earlier, , now] = stages;
-    if (earlier === undefined || now === undefined) throw new Error('no life');
+    if (earlier === undefined || now === undefined) throw new Error('there is no disk stage');
     const both = mixed(mixed(now, earlier, parts.blocks), earlier, parts.mark);
     expect(await outcomeOf(both, truth, 'both')).toBe('tail-lost');
   });
 });
 
-describe('a directory of which one part is of another storage', () => {
-  it('is exact, has no blocks, or is refused, where the other has the same id and wrote the same', async () => {
+describe('a directory with data copied from another storage', () => {
+  it('never accepts the foreign part, even if the other storage has the same replica id and content', async () => {
     const { stages, truth } = await lives(2);
     const mine = last({ stages });
     const theirs = last(await lives(2));
@@ -147,11 +153,12 @@ describe('a directory of which one part is of another storage', () => {
     });
   });
 
-  it('is another storage when it is copied whole, with its boots', async () => {
+  it('has the same identity and boot number as the original if everything was copied', async () => {
     const mine = last(await lives(2));
     const copy = new MemoryDisk(mine);
     const [a, b] = [await storageOn(mine).open({ id: 'n1' }), await storageOn(copy).open({ id: 'n1' })];
-    // No storage can tell: the pair and boot that come twice are for the members to notice.
+    // A storage cannot detect this. The other members must notice the repeated member identity and boot
+    // number.
     expect(b.identity).toEqual(a.identity);
     await a.close();
     await b.close();
@@ -159,7 +166,7 @@ describe('a directory of which one part is of another storage', () => {
 });
 
 describe('a log of several segments', () => {
-  it('is exact or tells what is missing when any byte of an older or the newest one changed', async () => {
+  it('opens with the exact data or reports what is missing, whichever byte of the oldest or newest segment is flipped', async () => {
     const { stages, truth } = await lives(3, true);
     const disk = last({ stages });
     const segments = shards(disk).sort();
@@ -178,7 +185,7 @@ describe('a log of several segments', () => {
       }
     }
     console.log(tally);
-    // What later blocks wrote over is not missed.
+    // Damage to data that later blocks overwrote is harmless, which gives the `exact` outcomes.
     expect(Object.keys(tally).sort()).toEqual([
       'newest exact',
       'newest holes',
@@ -189,7 +196,7 @@ describe('a log of several segments', () => {
     expect(tally['older holes']).toBeGreaterThan(300);
   });
 
-  it('tells what is missing without any one of its segments that still hold its entries', async () => {
+  it('reports holes or a lost tail when any one of its segments is deleted', async () => {
     const { stages, truth } = await lives(3, true);
     const disk = last({ stages });
     const outcomes: string[] = [];

@@ -5,7 +5,7 @@ import type { MemoryDisk } from './memory-disk.ts';
 
 export const seed = 7;
 
-/** Of one entry, whose index is its number. */
+/** Builds a block with one entry, whose index equals the block number. */
 export function block(group: string, number: number, payload: Buffer, commitOffset = 0): SealedBlock {
   return sealPlain(
     {
@@ -24,11 +24,11 @@ export function block(group: string, number: number, payload: Buffer, commitOffs
   );
 }
 
-/** Random-looking and without zeros, so that no sector of it passes for one that was never written. */
+/** Returns varied non-zero bytes, so that no sector of them looks unwritten. */
 export const text = (length: number): Buffer =>
   Buffer.from(Array.from({ length }, (_, i) => 1 + ((i * 37) % 251)));
 
-/** One shard in `/s`. */
+/** Opens and scans a files backend in `/s`. */
 export async function open(
   disk: MemoryDisk,
   segmentBytes = 1e6,
@@ -41,7 +41,7 @@ export async function open(
   return { backend, scan };
 }
 
-/** Group and number of each block, in the order of the scan. */
+/** Summarizes each scanned block as its group and number, plus its kind of damage if any, in scan order. */
 export const found = ({ blocks }: Scan): string[] =>
   blocks.map((b) =>
     b.intact ? `${b.header.group}${b.header.number}` : `${b.group}${b.number} ${b.torn ? 'torn' : 'changed'}`,
@@ -50,6 +50,6 @@ export const found = ({ blocks }: Scan): string[] =>
 export const bytesOf = (disk: MemoryDisk, name: string): Buffer =>
   disk.files.get(`/s/${name}`) ?? Buffer.alloc(0);
 
-/** Names of the segments, without what stands beside them. */
+/** Lists the segment files, without their index files. */
 export const segmentsOf = async (disk: MemoryDisk): Promise<string[]> =>
   (await disk.list('/s')).filter((name) => name.endsWith('.blocks'));

@@ -13,10 +13,10 @@ import { fileStorage } from '../../../src/storage/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
 const SEGMENT = '/data/shard-0/000000000001.blocks';
-/** One write of this fills a batch: nothing can join it any more. */
+/** A write of this size fills a batch, so that no other write can join it. */
 const FULL = 300 * 1024;
 
-/** Its syncs of blocks wait, once it is told so, until each is let go or fails. */
+/** A disk whose segment syncs block, while `holds` is set, until the test releases or fails each one. */
 class HeldDisk extends MemoryDisk {
   holds = false;
   readonly #held: { go: () => void; fail: (error: Error) => void }[] = [];
@@ -50,7 +50,7 @@ class HeldDisk extends MemoryDisk {
   }
 }
 
-/** Real gzip, which tells what it was given. */
+/** Real gzip that records the length of each input. */
 class HeardGzip implements Compressor {
   readonly #gzip = nodeWork().gzip;
   readonly lengths: number[] = [];
@@ -83,7 +83,7 @@ class Story {
       hardState: { term: 1, votedFor: null },
       entries: [],
     });
-    // The first append makes the segment.
+    // The first append creates the segment file.
     await story.write('first', { entries: commands(1, 1) });
     story.outcomes.length = 0;
     story.gzip.lengths.length = 0;
@@ -116,12 +116,12 @@ class Story {
     );
   }
 
-  /** Until the sync of a commit waits. */
+  /** Waits until a commit is blocked in its sync. */
   async held(): Promise<void> {
     while (this.disk.heldSyncs === 0) await new Promise(setImmediate);
   }
 
-  /** By number; what was written last comes last. */
+  /** Returns the headers of the stored blocks, in the order in which they were written. */
   async headers(): Promise<{ number: number; durableNumber: number; codec: string; entryCount: number }[]> {
     const seed = crc32(Buffer.from(this.instance.identity.incarnation, 'latin1'));
     const file = await this.disk.open(SEGMENT);
@@ -146,15 +146,15 @@ function commands(from: number, count: number, bytes = 100, term = 1): Entry[] {
   });
 }
 
-describe('a batch that nothing can join any more', () => {
-  it('is compressed while the commit before it syncs, and written after it', async () => {
+describe('a full write batch', () => {
+  it('is compressed while the previous commit syncs, but written only afterwards', async () => {
     const story = await Story.begin();
     const writes = [story.write('small', { entries: commands(2, 1) })];
     await story.held();
     const size = story.disk.sizeOf(SEGMENT);
     writes.push(story.write('full', { entries: commands(3, 1, FULL) }));
     expect(story.gzip.lengths).toEqual([FULL + 5]);
-    // Time enough for it to be ready, and to be written if that were not wrong.
+    // Allow enough time for the batch to be compressed, and for a premature write to show.
     for (let turn = 0; turn < 50; turn += 1) await new Promise(setImmediate);
     expect(story.disk.sizeOf(SEGMENT)).toBe(size);
     expect(story.outcomes).toEqual([]);
@@ -163,7 +163,7 @@ describe('a batch that nothing can join any more', () => {
     story.disk.go();
     await Promise.all(writes);
     expect(story.outcomes).toEqual(['small durable', 'full durable']);
-    // It was packed before the one before it was durable, and sealed after.
+    // The block was compressed before the previous one was durable, but its header was written afterwards.
     expect((await story.headers()).slice(-2)).toEqual([
       { number: 2, durableNumber: 1, codec: 'none', entryCount: 1 },
       { number: 3, durableNumber: 2, codec: 'gzip', entryCount: 1 },
@@ -171,7 +171,7 @@ describe('a batch that nothing can join any more', () => {
     await story.end();
   });
 
-  it('is packed at most two turns ahead', async () => {
+  it('is compressed at most two batches ahead of the current commit', async () => {
     const story = await Story.begin();
     const writes = [story.write('small', { entries: commands(2, 1) })];
     await story.held();
@@ -193,7 +193,7 @@ describe('a batch that nothing can join any more', () => {
     await story.end();
   });
 
-  it('fails with the commit before it, and is never written', async () => {
+  it('is rejected and never written if the previous commit fails', async () => {
     const story = await Story.begin();
     const writes = [story.write('small', { entries: commands(2, 1) })];
     await story.held();
@@ -214,7 +214,7 @@ describe('a batch that nothing can join any more', () => {
     await story.end();
   });
 
-  it('fails the storage when it cannot be compressed, and leaves the commit before it durable', async () => {
+  it('fails the storage if it cannot be compressed, while the previous commit still succeeds', async () => {
     const story = await Story.begin();
     story.gzip.failsAt = 1;
     const writes = [story.write('small', { entries: commands(2, 1) })];
@@ -233,8 +233,8 @@ describe('a batch that nothing can join any more', () => {
   });
 });
 
-describe('a batch that can still be joined', () => {
-  it('waits for the sync, and takes all that comes meanwhile', async () => {
+describe('a write batch that is not full', () => {
+  it('collects all writes that arrive while the previous commit syncs', async () => {
     const story = await Story.begin();
     const writes = [story.write('first', { entries: commands(2, 1) })];
     await story.held();
@@ -249,8 +249,8 @@ describe('a batch that can still be joined', () => {
   });
 });
 
-describe('a hard state, a cut and a floor among batches that are packed ahead', () => {
-  it('come in their turn', async () => {
+describe('a hard state, a truncation and a compaction point queued among precompressed batches', () => {
+  it('reach the disk in submission order', async () => {
     const story = await Story.begin();
     const hardStateFile = (): string => story.disk.files.get('/data/hard-state-1')?.toString('latin1') ?? '';
     const before = hardStateFile();
@@ -265,7 +265,7 @@ describe('a hard state, a cut and a floor among batches that are packed ahead', 
       story.write('entry', { entries: commands(5, 1, 2000, 2) }),
     );
     for (let turn = 0; turn < 50; turn += 1) await new Promise(setImmediate);
-    // Neither vote nor floor may be found without the writes before them.
+    // Neither the hard state nor the compaction point may reach the disk before the earlier writes.
     expect(hardStateFile()).toBe(before);
     expect(story.disk.files.has('/data/floor-a')).toBe(false);
     story.disk.go();

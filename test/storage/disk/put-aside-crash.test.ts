@@ -9,7 +9,10 @@ import { type BackendName, Machine, stoppedEverywhere } from './machine.ts';
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 const PUT_ASIDE = ['floor-a', 'identity', 'mark', 'shard-0', 'snapshots-a'];
 
-/** A vote, entries in several segments, a floor, a snapshot and a cluster; then both copies of the vote are gone. */
+/**
+ * Fills a storage with a vote, entries, a compaction point, a snapshot and a cluster id, then deletes both
+ * hard-state files.
+ */
 async function fillAndLose(storage: Storage, disk: Disk): Promise<StorageIdentity> {
   const instance = await storage.open({ id: 'n1' });
   await instance.adoptCluster('00000000000000aa');
@@ -37,9 +40,9 @@ async function isEmpty(instance: StorageInstance): Promise<boolean> {
 }
 
 describe.each(['files', 'level'] as const)(
-  'a machine that stops while a storage of the %s backend is put aside',
+  'a crash while a storage of the %s backend is being quarantined',
   (backend: BackendName) => {
-    it('has the old one, refused as before, or another that is empty, and all of the old one beside it', async () => {
+    it('leaves either the old storage, still refused, or a new empty one with all old data in quarantine', async () => {
       const seen = new Map<string, number>();
       await stoppedEverywhere(async (events) => {
         const machine = new Machine({ seed: 2000 + events, backend });
@@ -55,11 +58,11 @@ describe.each(['files', 'level'] as const)(
         const remember = async (storage: Storage, putAside: boolean): Promise<void> => {
           const { identity } = await storage.open({ id: 'n1', ...(putAside ? { putAside } : {}) });
           if (told !== undefined && told.incarnation !== identity.incarnation)
-            throw new Error('it is a third one');
+            throw new Error('a third incarnation appeared');
           told = identity;
         };
         const ended = await machine.live((storage) => remember(storage, true), { events, power });
-        // Nobody says any more that it is to be put aside: it is finished, or refused as it was before.
+        // Open without `putAside`: the quarantine is either completed, or the storage is refused as before.
         let refused = false;
         await machine.live(
           async (storage) => {
@@ -70,24 +73,27 @@ describe.each(['files', 'level'] as const)(
           },
           { power },
         );
-        if (refused && told !== undefined) throw new Error('the old one is back');
+        if (refused && told !== undefined)
+          throw new Error('the old incarnation came back after the new one was reported');
         seen.set(refused ? 'old' : 'new', (seen.get(refused ? 'old' : 'new') ?? 0) + 1);
         await machine.live(
           async (storage, disk) => {
             const instance = await storage.open({ id: 'n1', putAside: true });
             const { incarnation, clusterId, putAside: aside } = instance.identity;
-            if (incarnation === old?.incarnation) throw new Error('the old one opened');
-            if (told !== undefined && told.incarnation !== incarnation) throw new Error('it is a third one');
-            if (clusterId !== old?.clusterId) throw new Error(`it may join ${clusterId}`);
-            if (!(await isEmpty(instance))) throw new Error('it holds something');
+            if (incarnation === old?.incarnation) throw new Error('the old incarnation was opened');
+            if (told !== undefined && told.incarnation !== incarnation)
+              throw new Error('a third incarnation appeared');
+            if (clusterId !== old?.clusterId) throw new Error(`the cluster id changed to ${clusterId}`);
+            if (!(await isEmpty(instance))) throw new Error('the new storage is not empty');
             const folder = aside?.directory ?? '';
             const kept = await disk.list(folder);
-            if (JSON.stringify(kept) !== JSON.stringify(PUT_ASIDE)) throw new Error(`kept is ${kept.join()}`);
+            if (JSON.stringify(kept) !== JSON.stringify(PUT_ASIDE))
+              throw new Error(`the quarantine folder contains ${kept.join()}`);
             const blocks =
               backend === 'level'
                 ? machine.recordsIn(`${folder}/shard-0`)
                 : (await disk.list(`${folder}/shard-0`)).length;
-            if (blocks === 0) throw new Error('its blocks are gone');
+            if (blocks === 0) throw new Error('the quarantined blocks are gone');
           },
           { power },
         );
@@ -99,7 +105,7 @@ describe.each(['files', 'level'] as const)(
   },
 );
 
-/** A database that does not open, until it is moved away. */
+/** Returns a database factory whose databases fail to open until the shard has been quarantined. */
 function broken({ openDatabase, disk }: StorageDoors): OpenDatabase {
   return (directory) => {
     const database = openDatabase(directory);
@@ -118,8 +124,8 @@ function broken({ openDatabase, disk }: StorageDoors): OpenDatabase {
   };
 }
 
-describe('a machine that stops while a database that does not open is put aside', () => {
-  it('finds the tails of all its logs lost, also of those that nothing else tells it of', async () => {
+describe('a crash while an unopenable LevelDB is being quarantined', () => {
+  it('still reports a lost tail for every log, even one for which no other evidence of the loss exists', async () => {
     const groups = ['a', 'b'];
     const seen = new Map<string, number>();
     await stoppedEverywhere(async (events) => {
@@ -162,7 +168,7 @@ describe('a machine that stops while a database that does not open is put aside'
             const { damage, hardState } = recovered;
             const says =
               damage?.end === null ? 'damage' : hardState.missing !== undefined ? 'remembered' : 'nothing';
-            if (says === 'nothing') throw new Error(`${group} is said to be whole`);
+            if (says === 'nothing') throw new Error(`${group} is reported as undamaged`);
             seen.set(`${group} ${says}`, (seen.get(`${group} ${says}`) ?? 0) + 1);
           }
         },
@@ -174,7 +180,7 @@ describe('a machine that stops while a database that does not open is put aside'
   });
 });
 
-/** One with entries, and one that voted and has none. */
+/** Writes two logs: one with entries, and one with only a hard state. */
 async function fillTwo(storage: Storage): Promise<void> {
   const instance = await storage.open({ id: 'n1' });
   const writeId = { boot: 1, sequence: 1 };

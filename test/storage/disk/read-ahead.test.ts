@@ -13,7 +13,7 @@ async function writeAlone(log: LogStorage, index: number, text: string): Promise
 describe.each(['files', 'level'] as const)(
   'entries of the %s backend that were written one by one',
   (backend: BackendName) => {
-    it('are read together, with what another group has between them', async () => {
+    it("are fetched with few disk reads, even with another group's blocks between them", async () => {
       const machine = new Machine({ seed: 1, backend });
       machine.device.setLatency({
         read: { fromUs: READ_US, toUs: READ_US + 1 },

@@ -8,10 +8,10 @@ import {
 import { type BlockHistory, type Step, writeHistory } from './block-histories.ts';
 import { DamagedDisk } from './damaged-disk.ts';
 
-/** What a crash or damage did to one block. */
+/** The effect of a crash or of damage on one block. */
 type Fate = 'kept' | 'lost' | 'torn' | 'flipped';
 
-/** All sequences of exactly `length` steps with at most one of each of `rare`. */
+/** Returns all step sequences of exactly `length` steps in which each `rare` step occurs at most once. */
 function sequences(length: number, rare: readonly Step[]): Step[][] {
   if (length === 0) return [[]];
   return sequences(length - 1, rare).flatMap((head) => {
@@ -20,10 +20,15 @@ function sequences(length: number, rare: readonly Step[]): Step[][] {
   });
 }
 
-/** Up to five are 1.6 million disks; six are 4.9 million more, and take minutes (`npm run campaign`). */
+/**
+ * Up to five writes give 1.6 million disk states. Six add 4.9 million and take minutes (`npm run campaign`).
+ */
 const WRITES_MAX = Number(process.env.KONTIKI_WRITES ?? 5);
 
-/** Every subset of the blocks struck by one kind of fate, and, for few blocks, every mixture. */
+/**
+ * Returns every subset of the blocks affected by one kind of damage, or every mixture of kinds if there are
+ * few blocks.
+ */
 function fates(count: number): Fate[][] {
   if (count <= 4) return mixtures(count);
   const all: Fate[][] = [];
@@ -60,7 +65,7 @@ function judge(history: BlockHistory, fate: readonly Fate[], markedNumber: numbe
   });
 }
 
-/** What is wrong with the verdict; null when it is right. The naive half of the test: no cleverness here. */
+/** A deliberately naive oracle. Returns what is wrong with the verdict, or null if it is right. */
 function objection(
   history: BlockHistory,
   fate: readonly Fate[],
@@ -77,18 +82,19 @@ function objection(
     ({ number }, i) =>
       matters(number) && (number <= history.acknowledged ? fate[i] !== 'kept' : fate[i] === 'flipped'),
   );
-  if (verdict.kind !== 'clean' && !damaged) return `a crash was judged ${verdict.kind}`;
-  if (verdict.kind === 'hard-state-lost' || verdict.kind === 'floor-lost') return `judged ${verdict.kind}`;
+  if (verdict.kind !== 'clean' && !damaged) return `a plain crash was classified as ${verdict.kind}`;
+  if (verdict.kind === 'hard-state-lost' || verdict.kind === 'floor-lost')
+    return `classified as ${verdict.kind}`;
 
   const kept = verdict.voidFrom - 1;
-  // A block that an open record voided comes back when that record vanishes with all that tells of it.
+  // A voided block reappears if its open record and all other evidence of the voiding are lost.
   const { unvoided } = history;
   const log = unvoided?.number === kept && !isVoid(kept) ? unvoided.log : history.logs[kept];
-  if (log === undefined) return `it kept up to block ${kept}, which nobody wrote`;
+  if (log === undefined) return `recovery kept up to block ${kept}, which was never written`;
   const floorIndex = history.floor?.index ?? 0;
   const found = termsOf(verdict, floorIndex);
   if (found.join() !== log.slice(floorIndex, floorIndex + found.length).join()) {
-    return `it found the log ${found}, not ${log}`;
+    return `recovery found the log ${found}, not ${log}`;
   }
   if (
     verdict.nextNumber <= history.blocks.filter((_, i) => fate[i] !== 'lost').length &&
@@ -98,22 +104,26 @@ function objection(
   }
   if (verdict.kind === 'holes') return objectionToHoles(history, fate, verdict, log);
   if (verdict.kind === 'tail-lost') return null;
-  if (floorIndex + found.length < log.length) return `it found the log ${found}, not all of ${log}`;
+  if (floorIndex + found.length < log.length) return `recovery found the log ${found}, not all of ${log}`;
   if (kept >= history.acknowledged || history.acknowledged < first) return null;
 
-  // Acknowledged blocks are missing and it says clean: right only where nothing on the disk tells of them.
+  // Acknowledged blocks are missing but the verdict is clean. That is only right if the disk has no evidence
+  // of them.
   const told = history.blocks
     .filter((b, i) => fate[i] === 'kept' && b.number >= first)
     .map((b) => (b.voidFrom > 0 ? b.number - 1 : b.durableNumber));
   const evidence = Math.max(marked, first - 1, history.floor?.durableNumber ?? 0, ...told);
-  if (kept < evidence) return `it kept up to block ${kept}, though block ${evidence} is told to be durable`;
+  if (kept < evidence)
+    return `recovery kept up to block ${kept}, although block ${evidence} is recorded as durable`;
   const flipped = history.blocks.some(
     (b, i) => b.number > kept && b.number >= first && fate[i] === 'flipped',
   );
-  return flipped ? `it cut block ${kept + 1} or a later one, which was changed and not torn` : null;
+  return flipped
+    ? `recovery discarded block ${kept + 1} or a later one, which was corrupt and not torn`
+    : null;
 }
 
-/** @param log - that of the last block that is kept. */
+/** @param log - The expected log after the last block that is kept. */
 function objectionToHoles(
   history: BlockHistory,
   fate: readonly Fate[],
@@ -122,19 +132,20 @@ function objectionToHoles(
 ): string | null {
   const { holes, end, lastIndex } = verdict;
   if (end.index !== log.length || end.term !== log.at(-1)) {
-    return `it ends at ${end.index} of term ${end.term}, the log ${log} elsewhere`;
+    return `the verdict ends at ${end.index} of term ${end.term}, which is not the end of the log ${log}`;
   }
   if (holes[0]?.from !== lastIndex + 1) return `the first hole does not follow entry ${lastIndex}`;
   for (const [i, { from, to, anchor }] of holes.entries()) {
-    if (from > to || to > end.index || from <= (holes[i - 1]?.to ?? 0)) return 'its holes overlap';
-    if (anchor.index !== to && anchor.index !== to + 1) return `the anchor of ${from} to ${to} is elsewhere`;
+    if (from > to || to > end.index || from <= (holes[i - 1]?.to ?? 0)) return 'the holes overlap';
+    if (anchor.index !== to && anchor.index !== to + 1)
+      return `the anchor of the hole ${from} to ${to} is not at its end`;
     if (log[anchor.index - 1] !== anchor.term)
-      return `its anchor is of term ${anchor.term} in the log ${log}`;
+      return `the anchor has term ${anchor.term}, which does not match the log ${log}`;
   }
   for (const { from, to } of holes) {
     for (let index = from; index <= to; index += 1) {
       if (isProven(history, fate, { kept: verdict.voidFrom - 1, index })) {
-        return `entry ${index} is held, and called missing`;
+        return `entry ${index} is provably present, but is reported as missing`;
       }
     }
   }
@@ -142,8 +153,8 @@ function objectionToHoles(
 }
 
 /**
- * Whether an entry of the log is surely held: the block that brought it is there, and across
- * whatever is lost after that block the next one was written upon a log that ended in an entry of the same term.
+ * Whether an entry is provably part of the log: its block is intact, and after every later loss the next
+ * block records a predecessor with the entry's term.
  */
 function isProven(
   { blocks, logs, floor }: BlockHistory,
@@ -164,7 +175,10 @@ function isProven(
   });
 }
 
-/** What becomes of the damaged log when it is repaired, written over, or goes on; null when all of it is right. */
+/**
+ * Checks that a damaged log behaves correctly when it is reopened, repaired or overwritten. Returns the
+ * problem, or null.
+ */
 function objectionToSequel(
   history: BlockHistory,
   fate: readonly Fate[],
@@ -185,24 +199,24 @@ function objectionToSequel(
   const again = opened.judge();
   if (verdict.kind === 'holes') {
     if (JSON.stringify(opened.holes()) !== JSON.stringify(verdict.holes)) {
-      return `opened once more it has the holes ${JSON.stringify(opened.holes())}`;
+      return `after reopening, the holes are ${JSON.stringify(opened.holes())}`;
     }
     opened.repairAll(log);
     const whole = opened.judge();
-    if (whole.kind !== 'clean') return `repaired it is ${JSON.stringify(whole)}`;
+    if (whole.kind !== 'clean') return `after repair, the verdict is ${JSON.stringify(whole)}`;
     const terms = termsOf(whole, floorIndex);
-    if (terms.join() !== log.slice(floorIndex).join()) return `repaired it has ${terms}, not ${log}`;
+    if (terms.join() !== log.slice(floorIndex).join()) return `after repair, the log is ${terms}, not ${log}`;
   } else if (again.kind !== 'clean' || again.end.index !== Math.max(floorIndex, verdict.lastIndex)) {
-    return `opened once more it is ${JSON.stringify(again)}`;
+    return `after reopening, the verdict is ${JSON.stringify(again)}`;
   }
 
   const over = new DamagedDisk(records, verdict);
   over.write(verdict.lastIndex + 1, [term + 1, term + 1]);
   const written = over.judge();
-  if (written.kind !== 'clean') return `written over it is ${JSON.stringify(written)}`;
+  if (written.kind !== 'clean') return `after overwriting, the verdict is ${JSON.stringify(written)}`;
   const expected = [...held.slice(floorIndex), term + 1, term + 1];
   const terms = termsOf(written, floorIndex);
-  return terms.join() === expected.join() ? null : `written over it has ${terms}, not ${expected}`;
+  return terms.join() === expected.join() ? null : `after overwriting, the log is ${terms}, not ${expected}`;
 }
 
 function isDamaged(verdict: Verdict): verdict is Exclude<OpenVerdict, { kind: 'clean' }> {
@@ -218,13 +232,13 @@ function termsOf(verdict: OpenVerdict, floorIndex: number): number[] {
   return terms;
 }
 
-describe(`recovery, of every disk that up to ${WRITES_MAX} writes with cuts, a reopening and a compaction can leave`, () => {
+describe(`recovery of every disk state that up to ${WRITES_MAX} writes with truncations, a reopening and a compaction can leave`, () => {
   it.each(Array.from({ length: WRITES_MAX + 1 }, (_, count) => count))(
-    'is right after %i writes, whatever subset is lost, torn or flipped',
+    'is correct after %i writes, whichever blocks are lost, torn or corrupt',
     (writes) => {
       let judged = 0;
       const verdicts = new Map<string, number>();
-      // The rarest for few writes only: millions of disks are enough.
+      // Include `deep` steps only for short histories, to keep the number of states manageable.
       for (const steps of sequences(writes, writes > 4 ? ['reopen'] : ['reopen', 'deep'])) {
         for (const compactAfter of [null, 1, 3].filter((at) => at === null || at < writes)) {
           for (const lastCommit of [1, 2, 3].filter(
@@ -255,17 +269,17 @@ describe(`recovery, of every disk that up to ${WRITES_MAX} writes with cuts, a r
         }
       }
       console.log(
-        `${writes} writes: ${judged} disks judged: ${JSON.stringify(Object.fromEntries(verdicts))}`,
+        `${writes} writes: ${judged} disk states checked: ${JSON.stringify(Object.fromEntries(verdicts))}`,
       );
       expect(judged).toBeGreaterThan(0);
       if (writes >= 3) expect([...verdicts.keys()].sort()).toEqual(['clean', 'holes', 'tail-lost']);
     },
-    // Millions of disks: a machine with other work takes its time.
+    // Checking millions of disk states is slow on a busy machine.
     300_000,
   );
 });
 
-describe('the hard state', () => {
+describe('recovery of the hard state', () => {
   const history = writeHistory(['append', 'cut', 'append'], {
     lastCommit: 1,
     acknowledged: true,
@@ -276,17 +290,17 @@ describe('the hard state', () => {
   it.each([
     ['is missing although there are blocks', { kind: 'none' }],
     ['is damaged in both copies', { kind: 'damaged' }],
-    ['is of an older term than a block', { kind: 'found', hardState: { term: 1, votedFor: null } }],
-  ] as const)('is lost when it %s', (_name, hardState) => {
+    ['has a lower term than a block', { kind: 'found', hardState: { term: 1, votedFor: null } }],
+  ] as const)('reports it as lost when it %s', (_name, hardState) => {
     expect(recover({ ...records, hardState }).kind).toBe('hard-state-lost');
   });
 
-  it('may be ahead of every block', () => {
+  it('accepts a term higher than that of every block', () => {
     const hardState = { kind: 'found', hardState: { term: 9, votedFor: null } } as const;
     expect(recover({ ...records, hardState })).toMatchObject({ kind: 'clean', hardState: { term: 9 } });
   });
 
-  it('that is damaged is lost even without a block: a vote needs none', () => {
+  it('reports a damaged one as lost even if there are no blocks, because a vote needs no entries', () => {
     const empty = { blocks: [], stray: 'none', markedNumber: 0, floor: null } as const;
     expect(recover({ ...empty, hardState: { kind: 'damaged' } }).kind).toBe('hard-state-lost');
     expect(recover({ ...empty, hardState: { kind: 'none' } })).toMatchObject({
@@ -296,7 +310,7 @@ describe('the hard state', () => {
   });
 });
 
-describe('bytes after the last block', () => {
+describe('stray bytes after the last block', () => {
   const history = writeHistory(['append', 'append'], {
     lastCommit: 1,
     acknowledged: true,
@@ -305,11 +319,11 @@ describe('bytes after the last block', () => {
   const hardState = { kind: 'found', hardState: { term: 1, votedFor: null } } as const;
   const records = { blocks: history.blocks, hardState, markedNumber: 2, floor: null } as const;
 
-  it('that look like a write that did not come to its end are cut', () => {
+  it('are discarded if they look like an interrupted write', () => {
     expect(recover({ ...records, stray: 'torn' })).toMatchObject({ kind: 'clean', end: { index: 2 } });
   });
 
-  it('that look changed may have been acknowledged', () => {
+  it('give a lost tail if they look corrupted, because they may have been acknowledged', () => {
     expect(recover({ ...records, stray: 'damaged' }).kind).toBe('tail-lost');
   });
 });

@@ -5,10 +5,10 @@ import { DamagedDisk } from './damaged-disk.ts';
 
 type IntactBlock = Extract<FoundBlock, { intact: true }>;
 
-/** What a block does to the log: `[where it cuts, ...terms of its entries]`. */
+/** The effect of one block on the log: `[first index, ...terms of its entries]`. */
 type Write = readonly [firstIndex: number, ...terms: number[]];
 
-/** Blocks 1, 2, 3, ... and the terms of the log after each. */
+/** Builds blocks 1, 2, 3, ... from the writes, and the log's terms after each. */
 function blocksOf(writes: readonly Write[]): { blocks: IntactBlock[]; logs: number[][] } {
   const logs: number[][] = [[]];
   const blocks = writes.map(([firstIndex, ...terms], i): IntactBlock => {
@@ -37,10 +37,10 @@ const records = {
   floor: null,
 } as const;
 
-describe('what is missing of a log', () => {
+describe('recovery of a log with lost blocks', () => {
   it.each<[string, readonly Write[], readonly number[], unknown]>([
     [
-      'is what the lost block held, within a term',
+      "reports only the lost block's entries as a hole if the term does not change",
       [
         [1, 1, 1],
         [3, 1, 1],
@@ -50,7 +50,7 @@ describe('what is missing of a log', () => {
       { kind: 'holes', lastIndex: 2, holes: [{ from: 3, to: 4, anchor: { index: 4, term: 1 } }] },
     ],
     [
-      'begins with the first entry, if the first block is lost',
+      'reports a hole from index 1 if the first block is lost',
       [
         [1, 1, 1],
         [3, 1],
@@ -59,7 +59,7 @@ describe('what is missing of a log', () => {
       { kind: 'holes', lastIndex: 0, holes: [{ from: 1, to: 2, anchor: { index: 2, term: 1 } }] },
     ],
     [
-      'may be all that was there before, if the lost block began a term',
+      'includes all earlier entries in the hole if the lost block started a new term',
       [
         [1, 1, 1],
         [3, 2],
@@ -69,7 +69,7 @@ describe('what is missing of a log', () => {
       { kind: 'holes', lastIndex: 0, holes: [{ from: 1, to: 3, anchor: { index: 3, term: 2 } }] },
     ],
     [
-      'is anchored at the entry after it, if that was cut in',
+      'anchors the hole at the following entry if a later block overwrote part of the lost one',
       [
         [1, 1, 1],
         [3, 1, 1, 1],
@@ -79,7 +79,7 @@ describe('what is missing of a log', () => {
       { kind: 'holes', lastIndex: 2, holes: [{ from: 3, to: 4, anchor: { index: 5, term: 2 } }] },
     ],
     [
-      'is nothing, if a later block wrote over it',
+      'reports no hole if a later block overwrote all the lost entries',
       [
         [1, 1, 1],
         [3, 1, 1],
@@ -96,13 +96,13 @@ describe('what is missing of a log', () => {
       },
     ],
     [
-      'is nothing, if all of it was cut off',
+      'reports no hole if all the lost entries were truncated',
       [[1, 1, 1], [3, 1, 1], [3]],
       [2],
       { kind: 'clean', lastIndex: 2 },
     ],
     [
-      'is what the lost block put in the place of others that are there',
+      'reports a hole instead of older entries that the lost block had overwritten',
       [
         [1, 1, 1, 1],
         [2, 2, 2],
@@ -112,25 +112,25 @@ describe('what is missing of a log', () => {
       { kind: 'holes', lastIndex: 0, holes: [{ from: 1, to: 3, anchor: { index: 3, term: 2 } }] },
     ],
     [
-      'has no known end, if the last block only cut into it',
+      'reports a lost tail if the last block only truncates inside the missing range',
       [[1, 1, 1], [3, 1, 1, 1], [5]],
       [2],
       { kind: 'tail-lost', lastIndex: 2, cutFrom: 3 },
     ],
     [
-      'has one, once another block was written upon that',
+      'reports a hole with a known end once another block follows such a truncation',
       [[1, 1, 1], [3, 1, 1, 1], [5], [5, 2]],
       [2],
       { kind: 'holes', lastIndex: 2, holes: [{ from: 3, to: 4, anchor: { index: 4, term: 1 } }] },
     ],
     [
-      'are two holes, of which the second has no known end: nothing from the first on is sure',
+      'reports a lost tail from the first of two holes if the second has no known end',
       [[1, 1, 1], [3, 1], [4, 1], [5, 1, 1], [6]],
       [2, 4],
       { kind: 'tail-lost', lastIndex: 2, cutFrom: 3 },
     ],
     [
-      'is the end, if the last block is lost',
+      'reports a lost tail if the last block is lost',
       [
         [1, 1, 1],
         [3, 1],
@@ -147,7 +147,7 @@ describe('what is missing of a log', () => {
     );
   });
 
-  it('is not what lies below the floor', () => {
+  it('does not report missing entries at or below the compaction point', () => {
     const { blocks } = blocksOf([
       [1, 1, 1],
       [3, 1, 1],
@@ -167,9 +167,9 @@ describe('what is missing of a log', () => {
 });
 
 /**
- * The logs of all leaders of a cluster, as Raft makes them: each begins with a part of an earlier one's log and appends
- * entries of its own term. So two logs with an entry of the same index and term agree up to it, and nothing else
- * is promised: a replica that follows now this leader, now that one, may get a lower term at its end.
+ * Generates the writes of a follower that follows several leaders. As in Raft, each leader's log is a prefix
+ * of an earlier leader's log plus entries of its own term. Only Log Matching holds: a follower that switches
+ * between leaders may end up with a lower last term than before.
  */
 const history: fc.Arbitrary<{ writes: Write[]; fates: boolean[] }> = fc
   .record({
@@ -205,15 +205,15 @@ const history: fc.Arbitrary<{ writes: Write[]; fates: boolean[] }> = fc
     return { writes, fates };
   });
 
-/** By Log Matching: the terms say it all, up to the last place where they are the same. */
+/** Returns the last index at which both logs have the same term. By Log Matching they agree up to there. */
 function agreement(a: readonly number[], b: readonly number[]): number {
   let index = Math.min(a.length, b.length);
   while (index > 0 && a[index - 1] !== b[index - 1]) index -= 1;
   return index;
 }
 
-describe('a log that followed many leaders, without some of its blocks', () => {
-  it('is never told to hold what it does not, and is whole once it is repaired', () => {
+describe('a log written under many leaders, with random blocks lost', () => {
+  it('never recovers a wrong entry, and is complete once its holes are repaired', () => {
     const kinds = new Map<string, number>();
     fc.assert(
       fc.property(history, ({ writes, fates }) => {
@@ -238,7 +238,7 @@ describe('a log that followed many leaders, without some of its blocks', () => {
         expect(disk.holes()).toEqual(verdict.holes);
         disk.repairAll(log);
         const whole = disk.judge();
-        if (whole.kind !== 'clean') throw new Error(`repaired it is ${JSON.stringify(whole)}`);
+        if (whole.kind !== 'clean') throw new Error(`after repair, the verdict is ${JSON.stringify(whole)}`);
         expect(whole.lastIndex).toBe(log.length);
         expect(terms(whole)).toEqual(log);
       }),

@@ -10,7 +10,10 @@ import { runs } from '../../runs.ts';
 
 type IntactBlock = Extract<FoundBlock, { intact: true }>;
 
-/** `void`: a block was under way in a crash, and is whole; the open record gives it up. */
+/**
+ * One step in a log's history. In `void`, a block in flight at a crash is intact on disk, but the open record
+ * voids it.
+ */
 type Step =
   | { readonly kind: 'append'; readonly count: number }
   | { readonly kind: 'void'; readonly count: number }
@@ -41,12 +44,14 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-/** One log and its blocks, told by the simplest means: of each entry the term, and the block that holds it. */
+/**
+ * A reference model of one log and its blocks, which records each entry's term and the block that holds it.
+ */
 class History {
   blocks: IntactBlock[] = [];
   log: { readonly term: number; readonly by: number }[] = [];
   floor: FoundFloor | null = null;
-  /** The terms of each log that there ever was, those of blocks that were given up too. */
+  /** The terms of every state that the log has ever had, including those of voided blocks. */
   readonly logs: (readonly number[])[] = [[]];
   #term = 1;
   #next = 1;
@@ -75,7 +80,10 @@ class History {
     } else this.#move(step);
   }
 
-  /** Entries of all blocks but the last few go behind the others; then some of these blocks are removed. */
+  /**
+   * Rewrites the entries of all but the last `spare` blocks as repair blocks, then deletes some of the old
+   * blocks.
+   */
   #move({ spare, atOnce, removed }: Extract<Step, { kind: 'move' }>): void {
     const upTo = this.#next - 1 - spare;
     for (let index = (this.floor?.index ?? 0) + 1; index <= this.log.length; index += 1) {
@@ -93,7 +101,7 @@ class History {
     this.blocks = this.blocks.filter(({ number }) => number > upTo || ((removed >> (number % 24)) & 1) === 0);
   }
 
-  /** @param below - as without the snapshot that the floor stands on. */
+  /** @param below - Set to recover as if the snapshot for the compaction point were lost. */
   judge(blocks: readonly FoundBlock[] = this.blocks, below: { index: 0; term: 0 } | null = null): Verdict {
     return recover({
       below,
@@ -155,7 +163,7 @@ function historyOf(steps: readonly Step[]): History {
 const histories = fc.array(step, { minLength: 1, maxLength: 14 });
 
 describe('a log whose entries were moved out of old blocks', () => {
-  it('is whole, whichever of these are still there', () => {
+  it('recovers completely, whichever of the old blocks still exist', () => {
     fc.assert(
       fc.property(histories, (steps) => {
         const history = historyOf(steps);
@@ -168,7 +176,7 @@ describe('a log whose entries were moved out of old blocks', () => {
     );
   });
 
-  it('lacks no more than its snapshot when that is lost', () => {
+  it('has no holes above the compaction point when its snapshot is lost', () => {
     let judged = 0;
     fc.assert(
       fc.property(histories, (steps) => {
@@ -178,7 +186,7 @@ describe('a log whose entries were moved out of old blocks', () => {
         judged += 1;
         const verdict = history.judge(history.blocks, { index: 0, term: 0 });
         if (verdict.kind === 'clean') return;
-        if (verdict.kind !== 'holes') throw new Error(`judged ${verdict.kind}`);
+        if (verdict.kind !== 'holes') throw new Error(`classified as ${verdict.kind}`);
         expect(verdict.holes.at(-1)?.to).toBeLessThanOrEqual(floor.index);
         expect(verdict.end).toMatchObject({ index: log.length, term: log.at(-1)?.term });
       }),
@@ -187,7 +195,7 @@ describe('a log whose entries were moved out of old blocks', () => {
     expect(judged).toBeGreaterThan(100);
   });
 
-  it('that loses a block has all that it claims', () => {
+  it('recovers only correct entries when one more block is lost', () => {
     const kinds = new Set<string>();
     fc.assert(
       fc.property(histories, fc.nat(), fc.boolean(), (steps, which, isGone) => {
@@ -204,14 +212,15 @@ describe('a log whose entries were moved out of old blocks', () => {
         const expected = history.log.slice(floorIndex);
         kinds.add(verdict.kind);
         if (verdict.kind === 'tail-lost') {
-          // The lost block may have cut what is found, or given it up.
+          // The lost block may have truncated or voided the recovered entries, so any earlier state is
+          // acceptable.
           const isLog = (log: readonly number[]): boolean =>
             terms.every((term, i) => log[floorIndex + i] === term);
           expect(history.logs.some(isLog)).toBe(true);
           return;
         }
         expect(terms).toEqual(expected.slice(0, terms.length).map(({ term }) => term));
-        // What was moved may still stand in its old place too.
+        // The lost block's entries may still exist in the block they were moved from.
         if (verdict.kind !== 'holes') expect(terms).toHaveLength(expected.length);
         else {
           expect(verdict.end).toMatchObject({ index: history.log.length, term: history.log.at(-1)?.term });

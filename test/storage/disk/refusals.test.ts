@@ -44,28 +44,31 @@ async function recoveredFrom(place: string): Promise<RecoveredLog> {
   return recovered;
 }
 
-describe('the options of a storage', () => {
-  it('are refused with every mistake at once', () => {
+describe('the options of a file storage', () => {
+  it('are refused with one error that lists every problem', () => {
     const sizes = { segmentBytes: 511, reserveBytes: -1 };
     const wrong = { directory: '', backend: 'rocks', codec: 'lz4', shards: 0, ...sizes } as unknown;
     const make = () => fileStorage(wrong as FileStorageOptions);
     expect(make).toThrow(StorageRefused);
     expect(make).toThrow(
-      /directory: .*backend: found "rocks", expected "files" or "level".*codec: found "lz4".*shards: found 0.*segmentBytes: found 511, expected a whole number from 512.*reserveBytes: found -1, expected a whole number from 0/s,
+      /directory: .*backend: found "rocks", expected "files" or "level".*codec: found "lz4".*shards: found 0.*segmentBytes: found 511, expected an integer of at least 512.*reserveBytes: found -1, expected an integer of at least 0/s,
     );
   });
 
   it.each([
     [{ backend: 'level' }, /created with backend files and 1 shards/],
     [{ shards: 2 }, /created with backend files and 1 shards, not with files and 2/],
-  ] as const)('that contradict how it was created are refused: %o', async (other, reason) => {
-    await fill();
-    const opening = fileStorage({ directory, ...other }).open({ id: 'n1' });
-    await expect(opening).rejects.toThrow(reason);
-    await expect(opening).rejects.toMatchObject({ reason: 'wrong-options' });
-  });
+  ] as const)(
+    'are refused if they differ from those the storage was created with: %o',
+    async (other, reason) => {
+      await fill();
+      const opening = fileStorage({ directory, ...other }).open({ id: 'n1' });
+      await expect(opening).rejects.toThrow(reason);
+      await expect(opening).rejects.toMatchObject({ reason: 'wrong-options' });
+    },
+  );
 
-  it('may change the codec: old blocks stay readable', async () => {
+  it('may change the codec, and existing blocks stay readable', async () => {
     await fill();
     const instance = await fileStorage({ directory, codec: 'gzip' }).open({ id: 'n1' });
     const log = await instance.openLog('orders');
@@ -74,8 +77,8 @@ describe('the options of a storage', () => {
   });
 });
 
-describe('a directory of another format', () => {
-  it.each([1, 3])('is refused, and not touched: %i', async (format) => {
+describe('a directory with another format version', () => {
+  it.each([1, 3])('is refused and left unchanged: version %i', async (format) => {
     await fill();
     const disk = nodeDisk();
     const found = await readIdentity(disk, directory);
@@ -95,8 +98,8 @@ describe('a directory of another format', () => {
   });
 });
 
-describe('a place that cannot be written', () => {
-  it('is refused with the reason of the system', async () => {
+describe('a directory that cannot be created', () => {
+  it("is refused with the system's error code in the message", async () => {
     await writeFile(join(directory, 'file'), '');
     const opening = fileStorage({ directory: join(directory, 'file', 'data') }).open({ id: 'n1' });
     await expect(opening).rejects.toMatchObject({
@@ -107,7 +110,7 @@ describe('a place that cannot be written', () => {
 });
 
 describe('the level backend', () => {
-  it('tells which entries are missing when LevelDB lost any one of its blocks', async () => {
+  it('reports the missing entries when LevelDB has lost any one block', async () => {
     await fill({ backend: 'level' });
     for (let number = 1; number <= 5; number += 1) {
       const copy = `${directory}-${number}`;
@@ -128,7 +131,7 @@ describe('the level backend', () => {
     }
   });
 
-  it('has lost its tail when a database comes up empty', async () => {
+  it('reports a lost tail when the database opens empty', async () => {
     await fill({ backend: 'level' });
     const shard = join(directory, 'shard-0');
     for (const name of await readdir(shard)) await rm(join(shard, name));
@@ -140,13 +143,16 @@ describe('the level backend', () => {
   });
 
   it.each([
-    { what: 'does not come up', damage: (shard: string) => writeFile(join(shard, 'CURRENT'), 'no database') },
     {
-      what: 'names a file that is not there',
+      what: 'has a corrupt CURRENT file',
+      damage: (shard: string) => writeFile(join(shard, 'CURRENT'), 'no database'),
+    },
+    {
+      what: 'refers to a missing manifest',
       damage: (shard: string) => writeFile(join(shard, 'CURRENT'), 'MANIFEST-999999\n'),
     },
     {
-      what: 'comes up, and cannot be read to its end',
+      what: 'opens but has a corrupt table',
       damage: async (shard: string) => {
         const [table = ''] = (await readdir(shard)).filter((name) => name.endsWith('.ldb'));
         const bytes = await readFile(join(shard, table));
@@ -154,26 +160,26 @@ describe('the level backend', () => {
       },
     },
     {
-      what: 'has a table that was cut short',
+      what: 'has a truncated table',
       damage: async (shard: string) => {
         const [table = ''] = (await readdir(shard)).filter((name) => name.endsWith('.ldb'));
         await truncate(join(shard, table), 0);
       },
     },
     { what: 'is missing', damage: (shard: string) => rm(shard, { recursive: true }) },
-  ])('has lost its tail, each time anew, when a database $what', async ({ what, damage }) => {
+  ])('reports a lost tail at every open when the database $what', async ({ what, damage }) => {
     await fill({ backend: 'level' });
-    // Opening once more makes a table of the database's log.
+    // Opening once more makes LevelDB convert its log into a table.
     await (await fileStorage({ directory, backend: 'level' }).open({ id: 'n1' })).close();
     await damage(join(directory, 'shard-0'));
-    // The mark may be lost with it: what was acknowledged last may not be in it yet when power is lost.
+    // Delete the durability watermark too, because after power loss it may lack the last acknowledgements.
     await rm(join(directory, 'mark'));
     const lost = { hardState: { term: 1 }, lastIndex: 0, damage: { holes: [], end: null } };
     for (let opening = 0; opening < 2; opening += 1) {
       expect(await recoveredFrom(directory)).toMatchObject(lost);
       expect(await readdir(directory)).not.toContain('damaged-1');
     }
-    // Only a write puts it aside. Until then, and if that does not get to its end, the tail stays lost.
+    // The database is only quarantined by the first write. Until that completes, the tail stays lost.
     const instance = await fileStorage({ directory, backend: 'level' }).open({ id: 'n1' });
     const log = await instance.openLog('orders');
     const hardState = { term: 2, votedFor: null, missing: { term: 1, index: null } };
@@ -186,7 +192,7 @@ describe('the level backend', () => {
     if (kept.length > 0) expect(await readdir(join(directory, 'damaged-1', 'shard-0'))).toContain('CURRENT');
   });
 
-  it('has lost its tail when a table of a database goes once it is open', async () => {
+  it('reports a lost tail when a table disappears right after the database opens', async () => {
     await fill({ backend: 'level' });
     await (await fileStorage({ directory, backend: 'level' }).open({ id: 'n1' })).close();
     const openDatabase = (folder: string): Database => {
@@ -206,7 +212,7 @@ describe('the level backend', () => {
     await instance.close();
   });
 
-  it('tells that another program holds a database', async () => {
+  it('is refused while another program has the database open', async () => {
     await fill({ backend: 'level' });
     const database = nodeOpenDatabase()(join(directory, 'shard-0'));
     await database.open();
@@ -218,8 +224,8 @@ describe('the level backend', () => {
   });
 });
 
-describe('a storage that began in the place of another', () => {
-  it('says so for ever, also when it is forgotten itself', async () => {
+describe('a storage that replaced a quarantined one', () => {
+  it('keeps reporting `putAside` in its identity, even after it is wiped', async () => {
     await fill();
     for (const name of ['hard-state-1', 'hard-state-2']) await rm(join(directory, name));
     const second = await fileStorage({ directory }).open({ id: 'n1', putAside: true });
@@ -242,7 +248,7 @@ describe('a segment that cannot be read', () => {
       return { kind: 'command', index: from + at, term: 1, payload: Buffer.alloc(1500, from + at) } as const;
     });
 
-  /** Reads of these files fail so often. */
+  /** Returns a platform on which the first `times` reads of the named file fail with EIO. */
   const failing = (name: string, times: number): StorageDoors => {
     const disk = nodeDisk();
     let left = times;
@@ -262,7 +268,7 @@ describe('a segment that cannot be read', () => {
   const blocksIn = async (folder: string): Promise<string[]> =>
     (await readdir(join(directory, folder))).filter((name) => name.endsWith('.blocks'));
 
-  /** Without their indexes, which would spare reading them. */
+  /** Writes several segments and deletes their indexes, so that opening must read the segments themselves. */
   async function fillSegments(): Promise<string[]> {
     const instance = await fileStorage({ directory, segmentBytes: 4096 }).open({ id: 'n1' });
     const log = await instance.openLog('orders');
@@ -277,7 +283,7 @@ describe('a segment that cannot be read', () => {
     return segments;
   }
 
-  it('is read again before it is given up', async () => {
+  it('is retried before it counts as damaged', async () => {
     const [, second = ''] = await fillSegments();
     const doors = failing(second, 3);
     const instance = await fileStorage({ directory, doors }).open({ id: 'n1' });
@@ -285,7 +291,7 @@ describe('a segment that cannot be read', () => {
     await instance.close();
   });
 
-  it('in the middle is a hole, which stays one until it is repaired; it is kept, and never comes back', async () => {
+  it('leaves a hole in the middle of the log, and is quarantined when the hole is repaired', async () => {
     const segments = await fillSegments();
     const second = segments[1] ?? '';
     const doors = failing(second, Number.POSITIVE_INFINITY);
@@ -308,7 +314,7 @@ describe('a segment that cannot be read', () => {
     await again.close();
   });
 
-  it('whose index spares reading it is found by the first read, and opened as that the next time', async () => {
+  it('but has an index fails the first read of its entries, and is a hole at the next open', async () => {
     await fillSegments();
     await (await fileStorage({ directory }).open({ id: 'n1' })).close();
     const [, second = ''] = await blocksIn('shard-0');
@@ -325,7 +331,7 @@ describe('a segment that cannot be read', () => {
     await again.close();
   });
 
-  it('at the end is a lost tail, without a mark too, and nothing is appended to it', async () => {
+  it('at the end of the log is a lost tail even without a durability watermark, and is never appended to', async () => {
     const last = (await fillSegments()).at(-1) ?? '';
     await rm(join(directory, 'mark'));
     const before = await readFile(join(directory, 'shard-0', last));
@@ -340,7 +346,8 @@ describe('a segment that cannot be read', () => {
     await log.write({ writeId: { boot: 2, sequence: 1 }, hardState, entries: [entry] });
     await instance.close();
     expect(await readFile(join(directory, 'damaged-1', 'shard-0', last))).toEqual(before);
-    // Were it still there, and read again, its blocks would stand beside others of the same numbers.
+    // If the segment were still in place and readable again, its block numbers would collide with the new
+    // ones.
     const again = await fileStorage({ directory }).open({ id: 'n1' });
     const { recovered } = await again.openLog('orders');
     expect(recovered).toMatchObject({ lastIndex: lastIndex + 1, hardState, damage: null });

@@ -8,12 +8,15 @@ const ENTRIES = 40;
 const INTERVAL_MS = 60_000;
 const BYTES_PER_SECOND = 1024;
 
-/** Nothing here waits for anything but promises and the disk in memory. */
+/**
+ * Waits for pending work to finish. It involves only promises and the in-memory disk, so a few event-loop
+ * turns suffice.
+ */
 async function settled(): Promise<void> {
   for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** In small steps, each of which comes to its end. */
+/** Advances the clock in steps of one second, letting the work of each step finish. */
 async function pass(clock: ManualClock, ms: number): Promise<void> {
   for (let left = ms; left > 0; left -= 1000) {
     clock.advance(Math.min(1000, left));
@@ -26,7 +29,7 @@ interface Opened {
   readonly clock: ManualClock;
   readonly instance: StorageInstance;
   readonly log: LogStorage;
-  /** Bytes of segments read since it was opened. */
+  /** Returns the number of segment bytes read since the storage was opened. */
   readonly read: () => number;
 }
 
@@ -70,7 +73,7 @@ function flip(disk: MemoryDisk, path: string, at: number): void {
 }
 
 describe('a scrub', () => {
-  it('reads the whole log after each interval, no faster than it may', async () => {
+  it('reads the whole log after each interval, within its rate limit', async () => {
     const { clock, instance, read, disk } = await opened();
     await pass(clock, INTERVAL_MS - 1);
     expect(read()).toBe(0);
@@ -88,29 +91,32 @@ describe('a scrub', () => {
   });
 
   it.each([
-    ['in a body', 250],
-    ['in a header', 60],
-  ])('finds damage %s that nobody has read, and fails with its place', async (_where, at) => {
-    const { disk, clock, instance, log } = await opened();
-    flip(disk, '/data/shard-0/000000000002.blocks', at);
-    await pass(clock, INTERVAL_MS + 30_000);
-    expect((await instance.failed)?.message).toMatch(
-      /shard 0, group a: block \d+, entries \d+ to \d+, cannot be read/,
-    );
-    const entry = { kind: 'command', index: ENTRIES + 1, term: 1, payload: Buffer.alloc(1) } as const;
-    await expect(log.write({ writeId: { boot: 1, sequence: 99 }, entries: [entry] })).rejects.toThrow(
-      /cannot be read/,
-    );
-    await instance.close();
-    const again = await fileStorage({
-      directory: '/data',
-      doors: { ...nodeStorageDoors(), disk },
-    }).open({ id: 'n1' });
-    expect((await again.openLog('a')).recovered.damage?.holes).toHaveLength(1);
-    await again.close();
-  });
+    ['in a block body', 250],
+    ['in a block header', 60],
+  ])(
+    'detects corruption %s without any other read, and fails the storage naming the block',
+    async (_where, at) => {
+      const { disk, clock, instance, log } = await opened();
+      flip(disk, '/data/shard-0/000000000002.blocks', at);
+      await pass(clock, INTERVAL_MS + 30_000);
+      expect((await instance.failed)?.message).toMatch(
+        /shard 0, group a: block \d+, entries \d+ to \d+, cannot be read/,
+      );
+      const entry = { kind: 'command', index: ENTRIES + 1, term: 1, payload: Buffer.alloc(1) } as const;
+      await expect(log.write({ writeId: { boot: 1, sequence: 99 }, entries: [entry] })).rejects.toThrow(
+        /cannot be read/,
+      );
+      await instance.close();
+      const again = await fileStorage({
+        directory: '/data',
+        doors: { ...nodeStorageDoors(), disk },
+      }).open({ id: 'n1' });
+      expect((await again.openLog('a')).recovered.damage?.holes).toHaveLength(1);
+      await again.close();
+    },
+  );
 
-  it('finds damage in a block of which a part lies below the floor', async () => {
+  it('detects corruption in a block that is partly compacted', async () => {
     const { disk, clock, instance, log } = await opened();
     const entries = [1, 2, 3].map((at) => {
       return { kind: 'command', index: ENTRIES + at, term: 1, payload: Buffer.alloc(200, 1) } as const;
@@ -128,7 +134,7 @@ describe('a scrub', () => {
     await instance.close();
   });
 
-  it('is content with what compaction takes from under it', async () => {
+  it('does not fail when compaction deletes blocks during a pass', async () => {
     const { clock, instance, log, disk } = await opened();
     await pass(clock, INTERVAL_MS + 2_000);
     const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
@@ -141,7 +147,7 @@ describe('a scrub', () => {
     await instance.close();
   });
 
-  it('stops at once when the storage is closed', async () => {
+  it('stops immediately when the storage is closed', async () => {
     const { clock, instance, read } = await opened();
     await pass(clock, INTERVAL_MS + 2_000);
     const before = read();
@@ -150,7 +156,7 @@ describe('a scrub', () => {
     expect(read()).toBe(before);
   });
 
-  it('never comes where it is turned off', async () => {
+  it('never runs when `scrubIntervalMs` is 0', async () => {
     const { clock, instance, read } = await opened({ scrubIntervalMs: 0 });
     await pass(clock, INTERVAL_MS * 3);
     expect(read()).toBe(0);

@@ -10,7 +10,7 @@ const SEGMENT_BYTES = 1000;
 const INDEX_HEAD_BYTES = 20;
 const all = ['a1', 'a2', 'a3', 'a4', 'a5', 'a6'];
 
-/** Six blocks in three segments, the last of which may grow. */
+/** Writes six blocks into three segments, of which the last has no index. */
 async function three(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const { backend } = await open(disk, SEGMENT_BYTES);
@@ -30,7 +30,7 @@ const placeOf = (blocks: readonly ScannedBlock[], number: number): BlockLocation
   return scanned.location;
 };
 
-/** Bytes that a scan reads of the segments. */
+/** Returns the number of segment bytes that opening the backend reads. */
 async function bytesRead(disk: MemoryDisk): Promise<number> {
   const watched = new MemoryDisk(disk);
   let read = 0;
@@ -54,7 +54,7 @@ function flip(disk: MemoryDisk, name: string, at: number): void {
 }
 
 describe('the index of a segment', () => {
-  it('is kept of all but the last, and saves reading them', async () => {
+  it('exists for every segment but the last, and lets the scan skip reading them', async () => {
     const disk = await three();
     expect(await disk.list('/s')).toEqual([
       '000000000001.blocks',
@@ -64,12 +64,12 @@ describe('the index of a segment', () => {
       '000000000003.blocks',
     ]);
     expect((await reopened(disk)).names).toEqual(all);
-    // The last commit is read once more, to be written again.
+    // The last commit is read a second time, in order to rewrite it.
     const last = bytesOf(disk, '000000000003.blocks').length;
     expect(await bytesRead(disk)).toBe(last + last / 2);
   });
 
-  it('is made anew where it is missing, and is the same then', async () => {
+  it('is rebuilt identically if it is missing', async () => {
     const disk = await three();
     const before = Buffer.from(bytesOf(disk, '000000000001.index'));
     disk.files.delete('/s/000000000001.index');
@@ -79,7 +79,7 @@ describe('the index of a segment', () => {
     expect(bytesOf(disk, '000000000001.index').equals(before)).toBe(true);
   });
 
-  it('goes on where a segment that was opened again grows', async () => {
+  it('is the same whether or not the backend was reopened while the segment grew', async () => {
     const disk = new MemoryDisk();
     for (let number = 1; number <= 6; number += 1) {
       const { backend } = await open(disk, SEGMENT_BYTES);
@@ -89,7 +89,7 @@ describe('the index of a segment', () => {
     expect(disk.files).toEqual((await three()).files);
   });
 
-  it('torn anywhere, or with any bit changed, is as good as none', async () => {
+  it('is ignored and rebuilt if it is truncated anywhere or has any bit flipped', async () => {
     const whole = await three();
     const index = bytesOf(whole, '000000000001.index');
     const damaged = [
@@ -110,7 +110,7 @@ describe('the index of a segment', () => {
     }
   });
 
-  it('of another storage, or of a segment that has another length now, is none', async () => {
+  it('is ignored if it belongs to another storage, or if the segment has grown since', async () => {
     const disk = await three();
     const longer = Buffer.concat([bytesOf(disk, '000000000001.blocks'), block('a', 7, text(9)).bytes]);
     disk.files.set('/s/000000000001.blocks', longer);
@@ -126,7 +126,7 @@ describe('the index of a segment', () => {
     expect((await reopened(other)).names).toEqual(['a2', 'a1 changed', 'a3', 'a4', 'a5', 'a6']);
   });
 
-  it('goes with its segment, and alone where that is lost', async () => {
+  it('is deleted with its segment, or at the next open if the segment is lost', async () => {
     const disk = await three();
     const { backend } = await reopened(disk);
     await backend.dropBelow('a', 3);
@@ -141,7 +141,7 @@ describe('the index of a segment', () => {
     expect(await disk.list('/s')).toEqual(['000000000003.blocks']);
   });
 
-  it('keeps a lost number from being used again, and its own segment from growing', async () => {
+  it("prevents reuse of a lost segment's number, and appends to its own segment", async () => {
     const disk = await three();
     disk.files.delete('/s/000000000003.blocks');
     disk.files.delete('/s/000000000002.blocks');
@@ -154,7 +154,7 @@ describe('the index of a segment', () => {
 });
 
 describe('damage in an indexed segment', () => {
-  it('is not seen when it is opened, but by whoever reads everything, and by name', async () => {
+  it('is missed by a normal scan, but a full scan identifies the damaged block', async () => {
     for (const at of [2, 60, 300]) {
       const disk = await three();
       flip(disk, '000000000001.blocks', at);
@@ -165,7 +165,7 @@ describe('damage in an indexed segment', () => {
     }
   });
 
-  it('is seen where the segment is shorter than it was, wherever it ends, and by name', async () => {
+  it('is detected by a normal scan, which identifies the lost blocks, if the segment was truncated', async () => {
     const whole = await three();
     const bytes = bytesOf(whole, '000000000001.blocks');
     for (const length of [0, 1, bytes.length >> 1, bytes.length - 1]) {
@@ -181,7 +181,7 @@ describe('damage in an indexed segment', () => {
     }
   });
 
-  it('that keeps all of it from being read is told by name as well', async () => {
+  it('is reported block by block from the index if the whole segment is unreadable', async () => {
     const disk = await three();
     await disk.rename('/s/000000000001.index', '/s/000000000001.doubted');
     const { open: openFile } = disk;
@@ -198,7 +198,7 @@ describe('damage in an indexed segment', () => {
     ]);
   });
 
-  it('is seen from then on once a read has found it', async () => {
+  it('is detected by every later scan once a read has flagged it', async () => {
     const disk = await three();
     flip(disk, '000000000001.blocks', 300);
     const { backend, scan } = await reopened(disk);
@@ -211,20 +211,20 @@ describe('damage in an indexed segment', () => {
     }
   });
 
-  it('found while the segment still grew is seen too, though another segment begins before anybody is told', async () => {
+  it('is still detected if it was flagged before the segment was complete and indexed', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, SEGMENT_BYTES);
     const [place] = await backend.append([block('a', 1, text(400))]);
     await backend.append([block('a', 2, text(400))]);
     flip(disk, '000000000001.blocks', 300);
-    if (place === undefined) throw new Error('no place');
+    if (place === undefined) throw new Error('the append returned no location');
     await backend.doubt(place);
     await backend.append([block('a', 3, text(400))]);
     await backend.close();
     expect((await reopened(disk)).names).toEqual(['a2', 'a1 changed', 'a3']);
   });
 
-  it('whose last commit is the last of all keeps nobody from opening the others, if it cannot be read', async () => {
+  it('does not prevent opening, even if the unreadable segment holds the last commit', async () => {
     const disk = await three();
     disk.files.set('/s/000000000003.blocks', Buffer.alloc(0));
     const { open: openFile } = disk;
@@ -242,14 +242,14 @@ describe('damage in an indexed segment', () => {
     expect(again.scan.unreadable).toMatch(/^000000000002.blocks cannot be read/);
   });
 
-  it('that is not there after all is forgotten', async () => {
+  it('is no longer suspected once a scan finds the flagged segment intact', async () => {
     const disk = await three();
     const { backend, scan } = await reopened(disk);
     await backend.doubt(placeOf(scan.blocks, 1));
     await backend.close();
     const doubted = await disk.list('/s');
     expect(doubted).toContain('000000000001.doubted');
-    // To look at it changes nothing.
+    // A scan alone must not change any file.
     const looking = new FilesBackend(disk, '/s', seed, SEGMENT_BYTES);
     await looking.scan({ isThorough: false });
     await looking.close();
@@ -260,7 +260,7 @@ describe('damage in an indexed segment', () => {
     expect(await disk.list('/s')).toEqual(await (await three()).list('/s'));
   });
 
-  it('is seen at once where it hits a configuration, which opening needs', async () => {
+  it('is detected by a normal scan if it affects a configuration entry, which opening must read', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, SEGMENT_BYTES);
     const { header } = block('a', 1, text(10));

@@ -11,14 +11,14 @@ async function scan(bytes: Buffer, windowBytes: number): Promise<SegmentScan> {
   return scanSegment(await SegmentBytes.open(file, bytes.length, windowBytes), seed);
 }
 
-/** A block of so many bytes in all. */
+/** Builds a block with a total size of `length` bytes. */
 function sized(number: number, length: number): Buffer {
   const empty = block('a', number, Buffer.alloc(0)).bytes.length;
   return block('a', number, Buffer.alloc(length - empty, number)).bytes;
 }
 
-describe('a segment that is read a window at a time', () => {
-  it('shows what it shows as a whole, whatever became of it', async () => {
+describe('scanning a segment through a small window', () => {
+  it('gives the same result as scanning it in one piece, under random damage', async () => {
     const random = seeded(7);
     const among = (count: number): number => random.integer(0, count);
     for (let round = 0; round < 40; round += 1) {
@@ -34,7 +34,7 @@ describe('a segment that is read a window at a time', () => {
     }
   });
 
-  it('finds the block behind a damaged one wherever that ends', async () => {
+  it('finds the block after a damaged one, even if its magic straddles a search boundary', async () => {
     for (let length = 64 * KIB - 4; length < 64 * KIB + 4; length += 1) {
       const bytes = Buffer.concat([sized(1, length).fill(7, 0, 9), sized(2, 300)]);
       const { blocks } = await scan(bytes, 0);
@@ -43,7 +43,7 @@ describe('a segment that is read a window at a time', () => {
   });
 });
 
-describe('zeros written ahead of the next commit', () => {
+describe('preallocated zeros at the end of a segment', () => {
   const SECTOR = 512;
   const first = sized(1, 700);
   const last = sized(2, 900);
@@ -55,7 +55,7 @@ describe('zeros written ahead of the next commit', () => {
     return [...unwhole, ...strays.map(({ stray }) => stray)];
   };
 
-  it('are none of the segment: it ends clean, with its last block', async () => {
+  it('are ignored by the scan, so the segment ends cleanly at its last block', async () => {
     expect(await scan(whole, 0)).toMatchObject({
       strays: [],
       endsClean: true,
@@ -64,7 +64,7 @@ describe('zeros written ahead of the next commit', () => {
     expect(await scan(ahead, 0)).toMatchObject({ blocks: [], strays: [], endsClean: true, end: 0 });
   });
 
-  it('change nothing in how damage of the last block looks', async () => {
+  it('do not change how damage in the last block is classified', async () => {
     for (let at = first.length; at < first.length + last.length; at += 1) {
       const bytes = Buffer.from(whole);
       bytes.writeUInt8(bytes.readUInt8(at) ^ 0x40, at);
@@ -73,7 +73,7 @@ describe('zeros written ahead of the next commit', () => {
     }
   });
 
-  it('show which sectors of an interrupted write did not come', async () => {
+  it('make an interrupted write look torn, whichever of its sectors were written', async () => {
     const [from, to] = [Math.floor(first.length / SECTOR), Math.ceil((first.length + last.length) / SECTOR)];
     for (let kept = 0; kept < 2 ** (to - from) - 1; kept += 1) {
       const bytes = Buffer.concat([first, Buffer.alloc(whole.length - first.length)]);

@@ -28,7 +28,7 @@ const chunksAt = (index: number): Uint8Array[] => {
   return [whole.subarray(0, 10), whole.subarray(10)];
 };
 
-/** The index of the latest, whose content must be what was written there; 0 without any. */
+/** Returns the index of the latest snapshot, or 0 if there is none, after checking its content. */
 async function latestOn(snapshots: SnapshotFiles): Promise<number> {
   const meta = await snapshots.latest();
   if (meta === null) return 0;
@@ -44,7 +44,7 @@ const namesOn = (disk: MemoryDisk): string[] =>
 const pathOf = (disk: MemoryDisk, index: number): string =>
   [...disk.files.keys()].find((path) => path.includes(`/${String(index).padStart(16, '0')}-`)) ?? '';
 
-/** Snapshots at 1 and 2. */
+/** Returns a disk with snapshots at indexes 1 and 2. */
 async function written(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   await disk.makeDirectory('/data');
@@ -53,7 +53,7 @@ async function written(): Promise<MemoryDisk> {
 }
 
 describe('a snapshot on disk', () => {
-  it('of which one byte changed is passed over, or is exact where nothing stands', async () => {
+  it('is skipped if any byte of its record or content is flipped, and unaffected by a flip in the padding', async () => {
     const disk = await written();
     const length = disk.files.get(pathOf(disk, 2))?.length ?? 0;
     const contentAt = length - stateAt(2).length;
@@ -69,13 +69,13 @@ describe('a snapshot on disk', () => {
       if (place < 12 || place >= contentAt) expect(latest, `byte ${place}`).toBe(1);
       found[latest] = (found[latest] ?? 0) + 1;
     }
-    // Changed in the record and in the content; and in the room between, which says nothing.
+    // Flips in the record and the content reject snapshot 2. Flips in the padding between them are harmless.
     expect(found[1]).toBeGreaterThan(stateAt(2).length + 200);
     expect(found[2]).toBeGreaterThan(10);
     expect(Object.keys(found)).toEqual(['1', '2']);
   });
 
-  it('that ends too early is passed over', async () => {
+  it('is skipped if it is truncated', async () => {
     const disk = await written();
     const length = disk.files.get(pathOf(disk, 2))?.length ?? 0;
     for (const left of [0, 1, 11, 12, 100, 65_535, 65_536, 65_537, length - 1]) {
@@ -85,7 +85,7 @@ describe('a snapshot on disk', () => {
     }
   });
 
-  it('under a name that is not its own, or of another storage, is none', async () => {
+  it('is ignored if it has the wrong file name or belongs to another storage', async () => {
     const disk = await written();
     await disk.rename(
       pathOf(disk, 2),
@@ -96,7 +96,7 @@ describe('a snapshot on disk', () => {
     expect(await foreign.latest()).toBeNull();
   });
 
-  it('is found beside the leftover of an interrupted write, which is removed', async () => {
+  it('is found next to the temporary file of an interrupted write, which is deleted', async () => {
     const disk = await written();
     const leftover = `${pathOf(disk, 2).replace(/\d{16}-/, '0000000000000003-')}.1.new`;
     disk.files.set(leftover, Buffer.from(disk.files.get(pathOf(disk, 2)) ?? []));
@@ -107,7 +107,7 @@ describe('a snapshot on disk', () => {
     expect(await latestOn(snapshotsOn(disk))).toBe(3);
   });
 
-  it('that rots under a reader is refused in every range that is touched, given in others, and passed over then', async () => {
+  it('that is corrupted after verification fails only reads near the damage, and is then skipped by `latest`', async () => {
     const disk = await written();
     const content = Buffer.alloc(200_000, 'abc');
     const snapshots = snapshotsOn(disk);
@@ -136,14 +136,14 @@ describe('a snapshot on disk', () => {
     ] as const) {
       await expect(read(offset, length)).rejects.toThrow(SnapshotDamaged);
     }
-    // The oldest that no floor passed is kept beside the newest.
+    // Snapshot 1 was retained as the oldest at or above the compaction point.
     expect(await latestOn(snapshots)).toBe(1);
-    // Another of the same entry takes its place.
+    // A new snapshot with the same index replaces the damaged one.
     const again = await snapshots.write(at(3), [content]);
     expect((await snapshots.read(again, { offset: 140_000, length: 5 })).length).toBe(5);
   });
 
-  it('that shrank under a reader is told as a failure, and one that vanished as gone', async () => {
+  it('fails reads with StorageFailed if it shrinks, and with SnapshotMismatch if it disappears', async () => {
     const disk = await written();
     const snapshots = snapshotsOn(disk);
     const meta = (await snapshots.latest()) as SnapshotMeta;
@@ -156,7 +156,7 @@ describe('a snapshot on disk', () => {
     await expect(gone).rejects.toThrow(SnapshotMismatch);
   });
 
-  it('goes only when a newer one is good: below a floor, and between the oldest and the newest', async () => {
+  it('is deleted only once a newer one is verified, and only if it is below the compaction point or not the oldest', async () => {
     const disk = await written();
     const snapshots = snapshotsOn(disk);
     const indexes = (): number[] => namesOn(disk).map((name) => Number(name.slice(0, 16)));
@@ -175,7 +175,7 @@ describe('a snapshot on disk', () => {
     expect(await latestOn(snapshotsOn(disk))).toBe(9);
   });
 
-  it('is not held once its removal was begun, and is told as gone', async () => {
+  it('cannot be held once its deletion has started: `hold` rejects with SnapshotMismatch', async () => {
     const disk = new MemoryDisk();
     await disk.makeDirectory('/data');
     const snapshots = snapshotsOn(disk);
@@ -197,14 +197,14 @@ describe('a snapshot on disk', () => {
     disk.remove = remove;
     const holding = snapshots.hold(meta);
     const refused = expect(holding).rejects.toThrow(SnapshotMismatch);
-    // As long as it would take to find the file, which is there still.
+    // Give `hold` enough time to find the file, which still exists.
     for (let turn = 0; turn < 100; turn += 1) await Promise.resolve();
     goOn();
     await dropping;
     await refused;
   });
 
-  it('stays while a newer one is not verified, and when that does not read back', async () => {
+  it('is kept if a newer snapshot fails verification after being written', async () => {
     const disk = await written();
     const snapshots = snapshotsOn(disk);
     let before: string[] = [];
@@ -221,7 +221,7 @@ describe('a snapshot on disk', () => {
 });
 
 describe('a disk that fails while a snapshot is written', () => {
-  it('leaves the last one or the new one, whole, at any write, sync or rename', async () => {
+  it('leaves the previous or the new snapshot intact, whichever write, sync or rename fails', async () => {
     const healthy = await written();
     const before = healthy.changes;
     await snapshotsOn(healthy).write(at(3), chunksAt(3));
@@ -251,7 +251,7 @@ describe('a disk that fails while a snapshot is written', () => {
     expect(refused).toBe(changes);
   });
 
-  it('makes a name durable before it shows it, when the write could not', async () => {
+  it('makes `latest` sync the folder before returning a snapshot whose rename was not synced', async () => {
     const disk = await written();
     let renamed = false;
     const { rename, syncDirectory } = disk;
@@ -271,8 +271,8 @@ describe('a disk that fails while a snapshot is written', () => {
   });
 });
 
-describe('a machine that stops while snapshots are written', () => {
-  it('shows a whole one afterwards, none older than the last that was told, and none that a floor forgot', async () => {
+describe('a crash while snapshots are being written', () => {
+  it('leaves an intact latest snapshot that is at least as new as the last acknowledged one', async () => {
     const counts = { told: 0, 'newer than told': 0, none: 0, stops: 0 };
     for (let run = 1; run <= 150; run += 1) {
       const simulation = new Simulation({ seed: run });
@@ -290,9 +290,10 @@ describe('a machine that stops while snapshots are written', () => {
           await door.syncDirectory('/');
           const snapshots = snapshotsOn(door);
           const latest = await latestOn(snapshots);
-          if (latest < told) throw new Error(`run ${run}: found ${latest}, told ${told}`);
+          if (latest < told)
+            throw new Error(`run ${run}: found snapshot ${latest}, but ${told} was acknowledged`);
           counts[latest === 0 ? 'none' : latest > told ? 'newer than told' : 'told'] += 1;
-          // From here on a floor may stand on it.
+          // Once `latest` has returned a snapshot, a compaction may rely on it, so it counts as acknowledged.
           told = latest;
           for (;;) {
             const index = next;

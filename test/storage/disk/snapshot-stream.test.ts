@@ -7,7 +7,7 @@ const MIB = 1024 * 1024;
 const HEAD_BYTES = 64 * 1024;
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 
-/** A disk that keeps the first bytes of each file and takes the others for zeros, and counts what is asked of it. */
+/** A disk that stores only the first bytes of each file, treats the rest as zeros, and counts operations. */
 class CountingDisk {
   readonly #names = new MemoryDisk();
   readonly #sizes = new Map<string, number>();
@@ -43,7 +43,7 @@ class CountingDisk {
       this.mostUnsynced = Math.max(this.mostUnsynced, this.unsynced);
       this.#sizes.set(path, Math.max(size(), offset + data.length));
       if (offset < HEAD_BYTES) await head.write(offset, data);
-      else if (!Buffer.alloc(data.length).equals(data)) throw new Error('content that is not zero');
+      else if (!Buffer.alloc(data.length).equals(data)) throw new Error('the content must be all zeros');
     };
     return {
       size: async () => size(),
@@ -67,7 +67,7 @@ class CountingDisk {
 }
 
 describe('a snapshot of many chunks', () => {
-  it('is written, verified and read by pieces, none of which waits for another', async () => {
+  it('is written, verified and read in bounded pieces, with periodic syncs', async () => {
     const disk = new CountingDisk();
     const door = disk.door();
     const directory = '/data/snapshots-a';
@@ -84,10 +84,10 @@ describe('a snapshot of many chunks', () => {
     }
     const meta = await open().write({ index: 5, term: 1, configuration }, content());
     expect([asked, meta.size]).toEqual([chunks, 96 * MIB]);
-    // The one just asked for; all others are written.
+    // Only the chunk just pulled is in memory; all earlier ones have been written.
     expect(mostHeld).toBe(1);
     expect(disk.longestRead).toBeLessThanOrEqual(MIB);
-    // A sync of gigabytes would hold up those of the log.
+    // One sync of gigabytes would delay the log's syncs.
     expect(disk.mostUnsynced).toBeLessThanOrEqual(33 * MIB);
     expect(disk.syncs).toBe(4);
 
@@ -100,7 +100,7 @@ describe('a snapshot of many chunks', () => {
   });
 });
 
-describe('a snapshot of a long configuration', () => {
+describe('a snapshot with a large configuration', () => {
   const withMetadata = (bytes: number) => ({
     ...configuration,
     voters: [
@@ -108,7 +108,7 @@ describe('a snapshot of a long configuration', () => {
     ],
   });
 
-  it('has room for it before its content', async () => {
+  it('reserves enough space for its metadata record before the content', async () => {
     for (const bytes of [60_000, 65_400, 65_536, 70_000, 200_000]) {
       const disk = new MemoryDisk();
       await disk.makeDirectory('/data');
@@ -121,7 +121,7 @@ describe('a snapshot of a long configuration', () => {
     }
   });
 
-  it('is refused when the configuration has more than a mebibyte, and leaves nothing', async () => {
+  it('is refused, leaving no file, if the configuration exceeds 1 MiB', async () => {
     const disk = new MemoryDisk();
     await disk.makeDirectory('/data');
     const snapshots = new SnapshotFiles(disk, {

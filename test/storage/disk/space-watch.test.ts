@@ -12,7 +12,7 @@ import { MemoryDisk } from './memory-disk.ts';
 const MIB = 1024 * 1024;
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-/** A disk whose free bytes a test sets, that answers when it is let. */
+/** A disk whose free space the test sets. It counts `space` calls, and can delay or fail them. */
 class CountedDisk extends MemoryDisk {
   asked = 0;
   answering: Promise<void> = Promise.resolve();
@@ -39,7 +39,7 @@ async function opened(options: Partial<FileStorageOptions> & { readonly freeByte
   await turn();
   const log = await instance.openLog('a');
   let last = 0;
-  /** One entry; then what its disk answers has come. */
+  /** Writes one entry, then waits for any free-space check that it triggers. */
   const write = async (bytes = 100): Promise<void> => {
     last += 1;
     await log.write({
@@ -53,8 +53,8 @@ async function opened(options: Partial<FileStorageOptions> & { readonly freeByte
 
 const close = (instance: StorageInstance): Promise<void> => instance.close();
 
-describe('the room on the disk of a storage', () => {
-  it('is told when it was opened', async () => {
+describe("the free space on a storage's disk", () => {
+  it('is reported after opening', async () => {
     const { told, instance } = await opened({ reserveBytes: 10 * MIB });
     expect(told).toEqual([
       {
@@ -68,7 +68,7 @@ describe('the room on the disk of a storage', () => {
     await close(instance);
   });
 
-  it('is too little below the reserve, and enough again with half as much more', async () => {
+  it('counts as nearly full below the reserve, until it reaches 1.5 times the reserve', async () => {
     const { disk, clock, write, nearlyFull, instance } = await opened({ reserveBytes: 10 * MIB });
     for (const freeBytes of [10 * MIB, 10 * MIB - 1, 15 * MIB - 1, 15 * MIB, 10 * MIB]) {
       disk.freeBytes = freeBytes;
@@ -82,7 +82,7 @@ describe('the room on the disk of a storage', () => {
     await close(instance);
   });
 
-  it('is asked for once a second while anything is written, and not while nothing is', async () => {
+  it('is checked once a second during writes, and not at all while idle', async () => {
     const { disk, clock, write, instance } = await opened({ reserveBytes: 10 * MIB });
     expect(disk.asked).toBe(1);
     for (let count = 0; count < 50; count += 1) await write();
@@ -99,7 +99,7 @@ describe('the room on the disk of a storage', () => {
     await close(instance);
   });
 
-  it('is asked for as soon as this storage alone may have used up what was above the reserve', async () => {
+  it("is checked as soon as the storage's own writes may have used up the space above the reserve", async () => {
     const reserveBytes = 64 * 1024;
     const { disk, write, nearlyFull, instance } = await opened({
       reserveBytes,
@@ -114,7 +114,7 @@ describe('the room on the disk of a storage', () => {
     await close(instance);
   });
 
-  it('is asked for no more often than for a small part of the reserve, however near it is', async () => {
+  it('is checked at most once per 1/64 of the reserve written, however little is left', async () => {
     const reserveBytes = 64 * 1024;
     const { disk, write, instance } = await opened({ reserveBytes, freeBytes: reserveBytes });
     for (let count = 0; count < 10; count += 1) await write(200);
@@ -122,7 +122,7 @@ describe('the room on the disk of a storage', () => {
     await close(instance);
   });
 
-  it('keeps no write waiting while it is asked for', async () => {
+  it('is checked without delaying writes', async () => {
     const { disk, clock, write, told, instance } = await opened({ reserveBytes: 10 * MIB });
     let answer = (): void => {};
     disk.answering = new Promise((resolve) => {
@@ -140,7 +140,7 @@ describe('the room on the disk of a storage', () => {
     await close(instance);
   });
 
-  it('is looked at each second while there is too little, whoever makes some, and no more once it is closed', async () => {
+  it('is checked every second while the disk is nearly full, until space is freed or the storage is closed', async () => {
     const { disk, clock, nearlyFull, instance } = await opened({ reserveBytes: 10 * MIB, freeBytes: MIB });
     clock.advance(1_000);
     await turn();
@@ -156,7 +156,7 @@ describe('the room on the disk of a storage', () => {
     expect(other.clock.timersSet).toBe(0);
   });
 
-  it('stays as it was where the disk cannot tell', async () => {
+  it('keeps its previous state while the check fails', async () => {
     const { disk, clock, nearlyFull, instance } = await opened({ reserveBytes: 10 * MIB, freeBytes: MIB });
     disk.fails = true;
     disk.freeBytes = 20 * MIB;
@@ -170,7 +170,7 @@ describe('the room on the disk of a storage', () => {
     await close(instance);
   });
 
-  it('is not asked for with no reserve', async () => {
+  it('is never checked when `reserveBytes` is 0', async () => {
     const { disk, clock, write, instance } = await opened({ reserveBytes: 0, freeBytes: 0 });
     clock.advance(1_000);
     await write();
@@ -178,7 +178,7 @@ describe('the room on the disk of a storage', () => {
     await close(instance);
   });
 
-  it('has a reserve of 128 MiB by default, and of a small disk a twentieth', async () => {
+  it('has a default reserve of 128 MiB, or 5% of a small disk', async () => {
     const { disk, clock, write, told, instance } = await opened();
     disk.totalBytes = 1_000 * MIB;
     clock.advance(1_000);

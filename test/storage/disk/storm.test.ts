@@ -4,7 +4,7 @@ import { storm } from './storm.ts';
 
 const SEEDS = runs(15);
 
-describe('a storage whose machine is killed, loses power and has a failing disk', () => {
+describe('a storage under repeated kills, power loss and disk errors', () => {
   it.each([
     { backend: 'files', codec: 'none', shards: 1 },
     { backend: 'files', codec: 'gzip', shards: 2 },
@@ -13,7 +13,7 @@ describe('a storage whose machine is killed, loses power and has a failing disk'
     { backend: 'level', codec: 'gzip', shards: 2 },
     { backend: 'level', codec: 'zstd', shards: 1 },
   ] as const)(
-    'opens clean each time and finds what was acknowledged: $backend, $codec, $shards shards',
+    'always reopens undamaged with every acknowledged write: $backend, $codec, $shards shards',
     async (kind) => {
       const total = new Map<string, number>();
       for (let seed = 1; seed <= SEEDS; seed += 1) {

@@ -17,17 +17,16 @@ export interface StormOptions {
   readonly backend: 'files' | 'level';
   readonly codec: 'none' | 'gzip' | 'zstd';
   readonly shards: number;
-  /** Processes, one after another; each ends by a crash, a failure of the disk, or a clean close. */
+  /** The number of successive processes. Each ends with a crash, a disk error or a clean close. */
   readonly rounds: number;
 }
 
 /**
- * A storage on a simulated machine that is killed, loses power, and whose disk fails, over and over.
- * After each opening, what is found must be what some prefix of the writes made, no shorter than what
- * was acknowledged.
+ * Runs a storage on a simulated machine that is repeatedly killed, loses power and has disk errors. After
+ * each open, every log must match a prefix of its writes that includes all acknowledged ones.
  *
- * @returns how often each thing happened.
- * @throws Error saying what was found wrong.
+ * @returns how often each kind of event occurred.
+ * @throws Error describing the first violation.
  */
 export async function storm(options: StormOptions): Promise<Map<string, number>> {
   const simulation = new Simulation({ seed: options.seed });
@@ -45,7 +44,8 @@ export async function storm(options: StormOptions): Promise<Map<string, number>>
 
   for (let round = 0; round < options.rounds; round += 1) {
     const process = new SimulatedProcess(simulation, `round ${round}`);
-    // A few blocks a segment, so that floors take whole ones away; or some more, and zeros ahead of them.
+    // Use either tiny segments, so that compaction deletes whole files, or larger ones with preallocated
+    // zeros.
     const sizes = random.stream(`sizes ${round}`).chance(500)
       ? { segmentBytes: 4096, zerosAheadBytes: 0 }
       : { segmentBytes: 16_384, zerosAheadBytes: 2048 };
@@ -66,7 +66,8 @@ export async function storm(options: StormOptions): Promise<Map<string, number>>
     const open = async (): Promise<StorageInstance | null> => {
       try {
         const instance = await storage.open({ id: 'n1' });
-        if (instance.identity.boot <= boot) throw new Error(`boot ${instance.identity.boot} came again`);
+        if (instance.identity.boot <= boot)
+          throw new Error(`boot number ${instance.identity.boot} was reused`);
         boot = instance.identity.boot;
         return instance;
       } catch (error) {
@@ -103,7 +104,10 @@ export async function storm(options: StormOptions): Promise<Map<string, number>>
   return counts;
 }
 
-/** One process: opens, checks, writes; after a failure of the disk opens again. */
+/**
+ * One simulated process. It opens the storage, checks the logs and writes to them, up to three times, which
+ * includes reopening after a disk error.
+ */
 class Life {
   readonly #random: SimulatedRandom;
   readonly #clock: Clock;
@@ -174,7 +178,7 @@ class Life {
   }
 }
 
-/** false when the disk failed meanwhile. */
+/** Awaits a check, and returns false if a disk error interrupted it. */
 async function hasRead(check: Promise<void>): Promise<boolean> {
   try {
     await check;
@@ -188,7 +192,7 @@ async function hasRead(check: Promise<void>): Promise<boolean> {
 const isFailure = (error: unknown): boolean =>
   ['KONTIKI_STORAGE_FAILED', 'EIO'].includes(String((error as { code?: unknown }).code));
 
-/** null when the disk failed while the open record was written. */
+/** Opens a log, or returns null if the disk failed while the open record was being written. */
 async function openOrFail(instance: StorageInstance, group: string): Promise<LogStorage | null> {
   try {
     return await instance.openLog(group);

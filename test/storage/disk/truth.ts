@@ -5,10 +5,10 @@ import type { LogFloor, LogHole, LogStorage, WriteRequest } from '../../../src/s
 
 export type Change = Partial<Omit<WriteRequest, 'writeId'>>;
 
-/** What one log was after each of its writes, told by the simplest means: lists of entries. */
+/** A reference model of one log, which keeps the full list of entries after each write. */
 export class Truth {
   readonly group: string;
-  /** All entries, those below the floor too. */
+  /** The entries after each write, including those below the compaction point. */
   readonly #states: (readonly Entry[])[] = [[]];
   hardState: HardState = { term: 0, votedFor: null };
   floor: LogFloor = { index: 0, term: 0, configuration: null };
@@ -21,7 +21,7 @@ export class Truth {
     return this.#states.at(-1) ?? [];
   }
 
-  /** Hands a write to the log; it is part of the truth from then on. */
+  /** Submits a write to the log, and applies it to the model. */
   async write(log: LogStorage, change: Change): Promise<void> {
     const { hardState, cutFrom, entries = [], floor } = change;
     const kept = this.entries.slice(0, cutFrom === undefined ? undefined : cutFrom - 1);
@@ -31,7 +31,10 @@ export class Truth {
     await log.write({ writeId: { boot: 1, sequence: 1 }, entries: [], ...change });
   }
 
-  /** What the log says of itself; a word that is not true fails the test. */
+  /**
+   * Checks an opened log against the model, and returns its kind of damage. Fails the test if the log reports
+   * anything wrong.
+   */
   async outcomeOf(log: LogStorage, what: string): Promise<'exact' | 'holes' | 'tail-lost'> {
     const { recovered } = log;
     const { damage, lastIndex, hardState, floor } = recovered;
@@ -49,13 +52,13 @@ export class Truth {
     expect(recovered.configurations, what).toEqual(configurations);
     if (damage === null) expect(lastIndex, what).toBe(this.entries.length);
     if (damage === null) return 'exact';
-    expect(damage.report, what).toMatch(/^shard \d+, group \w+: missing or changed/);
+    expect(damage.report, what).toMatch(/^shard \d+, group \w+: missing or corrupt/);
     if (damage.end === null) return 'tail-lost';
     await this.#checkHoles(log, what);
     return 'holes';
   }
 
-  /** Fills every hole, piece by piece from its end, until nothing is missing. */
+  /** Fills every hole backwards, `pieceLength` entries at a time, until nothing is missing. */
   async repair(log: LogStorage, pieceLength: number): Promise<void> {
     let left: { readonly damage: LogStorage['recovered']['damage'] } = log.recovered;
     while (left.damage !== null) {
@@ -66,14 +69,17 @@ export class Truth {
     }
   }
 
-  /** The end of the last hole. */
+  /** Returns up to `pieceLength` entries from the end of the last hole. */
   pieceOf(holes: readonly LogHole[], pieceLength: number): readonly Entry[] {
     const last = holes.at(-1);
     if (last === undefined) throw new Error('there is no hole');
     return this.entries.slice(Math.max(last.from - 1, last.to - pieceLength), last.to);
   }
 
-  /** Of a log without its tail: that of an earlier time, since what is lost may have cut. */
+  /**
+   * Returns the model state to compare with. A log with a lost tail may match an earlier state, because the
+   * lost blocks may have truncated it.
+   */
   #stateWith(found: readonly Entry[], mayBeEarlier: boolean): readonly Entry[] {
     const states = mayBeEarlier ? this.#states : [this.entries];
     const text = JSON.stringify(found);
@@ -101,7 +107,7 @@ export class Truth {
   }
 }
 
-/** Entries `from` .. `to`; none when there are none. */
+/** Reads entries `from` .. `to`, or returns an empty list if the range is empty. */
 export async function contentOf(log: LogStorage, from: number, to: number): Promise<readonly Entry[]> {
   return from > to ? [] : log.read({ from, to, bytesMax: Number.MAX_SAFE_INTEGER });
 }

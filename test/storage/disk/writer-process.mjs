@@ -1,4 +1,4 @@
-// Writes to a storage until it is killed, and tells of each entry once it is acknowledged.
+// Writes to a storage until it is killed, and prints a line for each acknowledged entry.
 // Arguments: directory, backend, codec.
 import { fileStorage } from '../../../dist/src/storage/index.js';
 

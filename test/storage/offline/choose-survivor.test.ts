@@ -4,7 +4,10 @@ import { chooseSurvivor } from '../../../src/storage/offline/choose-survivor.ts'
 import { agreementOf, compareLogs, type HeldLog, termHeldAt } from '../../../src/storage/offline/held-log.ts';
 import { type OldReplica, playOldCluster, stepOf } from './old-cluster.ts';
 
-/** Terms of the entries 1, 2, ...; a snapshot of the first so many, and a floor not above it. */
+/**
+ * Builds a log summary from the terms of entries 1, 2, ..., a snapshot index, and a compaction point at or
+ * below it.
+ */
 function held(terms: readonly number[], snapshotIndex = 0, floorIndex = snapshotIndex): HeldLog {
   const termAt = (index: number): number => terms[index - 1] ?? 0;
   const runs: { term: number; firstIndex: number }[] = [];
@@ -19,39 +22,60 @@ function held(terms: readonly number[], snapshotIndex = 0, floorIndex = snapshot
   };
 }
 
-describe('the choice among survivors', () => {
+describe('chooseSurvivor', () => {
   const cases: [string, HeldLog[], number, [number, number, number][]][] = [
-    ['the only one', [held([1, 1])], 0, []],
-    ['the longer of one term', [held([1, 1]), held([1, 1, 1])], 1, []],
-    ['the one of the later term, though shorter', [held([1, 1, 1]), held([1, 2])], 1, [[0, 2, 3]]],
-    ['the first of equals', [held([1, 2]), held([1, 2])], 0, []],
-    // The example of `chooseSurvivor`: which entry 2 was committed, if any, nobody can know.
-    ['the later where they part, and it is told', [held([1, 2]), held([1, 1])], 0, [[1, 2, 2]]],
+    ['the only log', [held([1, 1])], 0, []],
+    ['the longer of two logs with the same last term', [held([1, 1]), held([1, 1, 1])], 1, []],
     [
-      'the one that holds a snapshot, though another is later',
+      'the log with the higher last term, even if it is shorter',
+      [held([1, 1, 1]), held([1, 2])],
+      1,
+      [[0, 2, 3]],
+    ],
+    ['the first of two equal logs', [held([1, 2]), held([1, 2])], 0, []],
+    // The example in the documentation of `chooseSurvivor`: it is unknown which entry 2 was committed, if
+    // any.
+    [
+      "the more up-to-date of two diverging logs, and reports the other's entries",
+      [held([1, 2]), held([1, 1])],
+      0,
+      [[1, 2, 2]],
+    ],
+    [
+      'the log with the latest snapshot over a more up-to-date log that conflicts with it',
       [held([1, 2, 2]), held([1, 1], 2)],
       1,
       [[0, 3, 3]],
     ],
-    ['a longer one that holds the snapshot of another', [held([1, 1], 2), held([1, 1, 2])], 1, []],
-    ['a longer one whose floor is above all of another', [held([1]), held([1, 1, 2], 2)], 1, []],
     [
-      'one that parted below the snapshot, and lost nothing by it',
+      "a longer log that contains the last entry of another's snapshot",
+      [held([1, 1], 2), held([1, 1, 2])],
+      1,
+      [],
+    ],
+    ['a longer log that is compacted beyond the end of the other', [held([1]), held([1, 1, 2], 2)], 1, []],
+    [
+      "a log whose snapshot supersedes the other's conflicting entries, and reports nothing left out",
       [held([1, 1, 1]), held([1, 2, 3, 3], 3)],
       1,
       [],
     ],
-    ['parting behind a floor', [held([1, 1, 1, 1], 2), held([1, 1, 2], 2)], 1, [[0, 3, 4]]],
-    ['an empty one beside another', [held([]), held([1])], 1, []],
+    [
+      'the more up-to-date of two logs that diverge after the compaction point',
+      [held([1, 1, 1, 1], 2), held([1, 1, 2], 2)],
+      1,
+      [[0, 3, 4]],
+    ],
+    ['a non-empty log over an empty one', [held([]), held([1])], 1, []],
   ];
-  it.each(cases)('is %s', (_what, logs, chosen, leftOut) => {
+  it.each(cases)('chooses %s', (_what, logs, chosen, leftOut) => {
     const choice = chooseSurvivor(logs);
     expect(choice.chosen).toBe(chosen);
     expect(choice.leftOut.map(({ by, from, to }) => [by, from, to.index])).toEqual(leftOut);
   });
 });
 
-/** Entry by entry, without runs. */
+/** A naive version of `lastMatchingIndex` that compares entry by entry, without term runs. */
 function naiveAgreement(log: HeldLog, other: HeldLog): number {
   for (let index = Math.min(log.lastIndex, other.lastIndex); index > 0; index -= 1) {
     const [a, b] = [termHeldAt(log, index), termHeldAt(other, index)];
@@ -61,7 +85,7 @@ function naiveAgreement(log: HeldLog, other: HeldLog): number {
   return log.snapshot.index;
 }
 
-describe('of survivors of random histories', () => {
+describe('chooseSurvivor on simulated cluster histories', () => {
   const histories = fc
     .record({
       size: fc.constantFrom(3, 5),
@@ -76,7 +100,7 @@ describe('of survivors of random histories', () => {
   const logOf = (replica: OldReplica | undefined): HeldLog =>
     held(replica?.log ?? [], replica?.snapshotIndex, replica?.floorIndex);
 
-  it('one with a snapshot may be older than another, and is chosen: what that snapshot holds was committed', () => {
+  it('prefers a less up-to-date log whose snapshot proves its entries committed', () => {
     const [a, b, c, d, e] = [0, 1, 2, 3, 4];
     const { replicas, committed } = playOldCluster(5, [
       { kind: 'elect', who: c, heard: [a, b, d, e] },
@@ -101,7 +125,7 @@ describe('of survivors of random histories', () => {
     expect(chooseSurvivor([ofB, ofA])).toEqual({ chosen: 1, leftOut: [] });
   });
 
-  it('the chosen one holds all that a snapshot proves committed, and whatever it lacks is told', () => {
+  it('keeps everything that a snapshot proves committed, and reports the committed entries of survivors that it drops', () => {
     const seen = { partings: 0, quorums: 0, lostCommitted: 0 };
     fc.assert(
       fc.property(histories, ({ size, cluster, left, logs }) => {
@@ -112,7 +136,7 @@ describe('of survivors of random histories', () => {
           expect(agreementOf(best, log)).toBe(naiveAgreement(best, log));
           const { index, term } = log.snapshot;
           if (index > 0) expect(full[index - 1]).toBe(term);
-          // Every committed entry that this one held is kept, or is among those that are told.
+          // Every committed entry of this survivor is either kept or reported as left out.
           const from = leftOut.find(({ by }) => by === position)?.from ?? Number.POSITIVE_INFINITY;
           const own = cluster.replicas[left[position] ?? 0]?.log ?? [];
           for (const [committed, ofTerm] of cluster.committed) {
@@ -124,13 +148,14 @@ describe('of survivors of random histories', () => {
         const lost = [...cluster.committed].filter(([index, term]) => full[index - 1] !== term);
         if (lost.length > 0) seen.lostCommitted += 1;
         if (2 * left.length <= size) return;
-        // A majority would have elected it.
+        // The survivors are a majority, so the chosen log would win an election and must hold every committed
+        // entry.
         seen.quorums += 1;
         expect(lost).toEqual([]);
       }),
       { seed: 4, numRuns: 3_000 },
     );
-    // None of this was shown on nothing.
+    // Make sure that the random histories covered each of these situations.
     expect(seen.partings).toBeGreaterThan(50);
     expect(seen.quorums).toBeGreaterThan(500);
     expect(seen.lostCommitted).toBeGreaterThan(50);

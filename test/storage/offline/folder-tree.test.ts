@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { nodeDisk } from '../../../src/doors/node-disk.ts';
 import { copyFolder } from '../../../src/storage/offline/folder-tree.ts';
 
-it('a folder that is copied into itself, by another name too, has itself in it once', async () => {
+it('copying a folder into itself, even through a symlink, copies its content only once', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'kontiki-tree-'));
   try {
     await mkdir(join(folder, 'from', 'deep'), { recursive: true });

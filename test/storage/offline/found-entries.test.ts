@@ -16,7 +16,9 @@ const commands = (from: number, to: number): Entry[] =>
     payload: Buffer.from(textOf(from + at)),
   }));
 
-/** Entries 1 to 30 in three blocks, of which the middle one was lost, and is repaired in as many blocks as pieces. */
+/**
+ * Writes entries 1 to 30 in three blocks, corrupts the middle block, and repairs it with one block per piece.
+ */
 async function repaired(pieces: readonly (readonly [from: number, to: number])[]): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   await withLog(disk, async (log) => {
@@ -47,7 +49,7 @@ async function withLog(disk: MemoryDisk, body: (log: LogStorage) => Promise<void
   await instance.close();
 }
 
-/** Flips a bit of the first block that has this text in it. */
+/** Flips a bit in the first block that contains `text`. */
 function damage(disk: MemoryDisk, text: string): void {
   for (const [path, bytes] of disk.files) {
     const at = path.includes('shard-') ? bytes.indexOf(text) : -1;
@@ -58,7 +60,10 @@ function damage(disk: MemoryDisk, text: string): void {
   throw new Error(`no block has the text ${text}`);
 }
 
-/** What is found, in short: `1-10 in 1`, or `11-20: why not`; and what opening the log would find. */
+/**
+ * Returns the log's verdict, and summarizes its entries as ranges such as `1-10 in 1` (block number) or
+ * `11-20: reason`.
+ */
 async function found(
   disk: MemoryDisk,
   from: number,
@@ -81,8 +86,8 @@ async function found(
   });
 }
 
-describe('the entries of a repaired log', () => {
-  it('are all there: a repair cuts nothing off', async () => {
+describe('listing the entries of a repaired log offline', () => {
+  it('yields all of them, because a repair block does not truncate the log', async () => {
     const disk = await repaired([[11, 20]]);
     expect(await found(disk, 1, 35)).toEqual({
       verdict: 'clean',
@@ -93,7 +98,7 @@ describe('the entries of a repaired log', () => {
     expect((await found(disk, 22, 23)).told).toEqual(['22-23 in 3']);
   });
 
-  it('are all there after a repair in pieces, the last first', async () => {
+  it('yields all of them after a repair in several pieces, last piece first', async () => {
     const disk = await repaired([
       [18, 20],
       [11, 17],
@@ -102,12 +107,12 @@ describe('the entries of a repaired log', () => {
     expect(await found(disk, 1, 30)).toEqual({ verdict: 'clean', told });
   });
 
-  it('are shown as far as their blocks are whole once it is damaged again', async () => {
+  it('yields those in intact blocks if the log is damaged again', async () => {
     const disk = await repaired([[11, 20]]);
     damage(disk, textOf(5));
     expect(await found(disk, 1, 30)).toEqual({
       verdict: 'holes',
-      told: ['1-10: no whole block has them', '11-20 in 5', '21-30 in 3'],
+      told: ['1-10: no intact block contains them', '11-20 in 5', '21-30 in 3'],
     });
   });
 });

@@ -28,25 +28,28 @@ afterEach(async () => {
 const inspect = (options: Partial<ReadingOptions> = {}) =>
   inspectDirectory(directory, { doors: nodeStorageDoors(), scratch, decode: true, ...options });
 
-describe('an inspection', () => {
-  it.each(['files', 'level'] as const)('tells how it gets on, and leaves no copy (%s)', async (backend) => {
-    await writeReplicaContent(directory, { backend });
-    const told: Progress[] = [];
-    const { findings, groups } = await inspect({ onProgress: (progress) => told.push(progress) });
-    expect(findings).toEqual([]);
-    expect(groups.map(({ verdict }) => verdict)).toEqual(['clean', 'clean', 'clean']);
-    expect(told).toContainEqual({ doing: 'reading shards', done: 1, all: 2 });
-    expect(told).toContainEqual({
-      doing: 'decoding blocks of group orders',
-      done: 0,
-      all: groups[0]?.blocks.count,
-    });
-    expect(told.every(({ done, all }) => done < all)).toBe(true);
-    expect(existsSync(scratch)).toBe(false);
-  });
+describe('inspecting a stopped directory', () => {
+  it.each(['files', 'level'] as const)(
+    'reports progress, and leaves no temporary copy (%s)',
+    async (backend) => {
+      await writeReplicaContent(directory, { backend });
+      const told: Progress[] = [];
+      const { findings, groups } = await inspect({ onProgress: (progress) => told.push(progress) });
+      expect(findings).toEqual([]);
+      expect(groups.map(({ verdict }) => verdict)).toEqual(['clean', 'clean', 'clean']);
+      expect(told).toContainEqual({ doing: 'reading shards', done: 1, all: 2 });
+      expect(told).toContainEqual({
+        doing: 'decoding blocks of group orders',
+        done: 0,
+        all: groups[0]?.blocks.count,
+      });
+      expect(told.every(({ done, all }) => done < all)).toBe(true);
+      expect(existsSync(scratch)).toBe(false);
+    },
+  );
 
   it.each(['files', 'level'] as const)(
-    'ends when it is asked to, and leaves no copy (%s)',
+    'stops when its signal is aborted, and leaves no temporary copy (%s)',
     async (backend) => {
       await writeReplicaContent(directory, { backend });
       for (const doing of [
@@ -61,25 +64,25 @@ describe('an inspection', () => {
         await expect(inspect({ signal: end.signal, onProgress })).rejects.toThrow('enough');
         expect(existsSync(scratch)).toBe(false);
       }
-      // Nothing holds on to it.
+      // The directory's lock has been released.
       expect((await inspect()).findings).toEqual([]);
     },
   );
 
-  it('says that there is no room for the copy of a database', async () => {
+  it('is refused with advice if there is no space for the copy of a LevelDB', async () => {
     await writeReplicaContent(directory, { backend: 'level' });
     const disk = fullAt(nodeDisk(), scratch);
     await expect(inspect({ doors: { ...nodeStorageDoors(), disk } })).rejects.toMatchObject({
       name: 'InspectionRefused',
       reason: 'no-room',
       message: expect.stringMatching(
-        /n1: LevelDB writes .* shard-0 .* no room in .*scratch. Set TMPDIR to a folder/,
+        /n1: LevelDB writes .* shard-0 .* no space for it in .*scratch. Set TMPDIR to a folder/,
       ),
     });
     expect(await readdir(folder)).toEqual(['n1']);
   });
 
-  it('finds a block that is no block, though its checksums are right', async () => {
+  it('finds a block that has valid checksums but cannot be decoded', async () => {
     await writeReplicaContent(directory, { backend: 'files' });
     const found = await readIdentity(nodeDisk(), directory);
     const seed = crc32(Buffer.from(found.kind === 'found' ? found.identity.incarnation : '', 'latin1'));
@@ -111,8 +114,8 @@ describe('an inspection', () => {
   });
 });
 
-describe('a disk that is only read', () => {
-  it('gives what is there, an empty file for one that would be made, and changes nothing', async () => {
+describe('a read-only disk', () => {
+  it('reads existing files, presents a file that would be created as empty, and refuses every change', async () => {
     await writeFile(join(folder, 'f'), 'kept');
     const disk = readOnlyDisk(nodeDisk());
     const file = await disk.open(join(folder, 'f'), { create: true });
@@ -126,7 +129,7 @@ describe('a disk that is only read', () => {
       () => disk.makeDirectory(join(folder, 'd')),
       () => disk.removeDirectory(folder),
     ])
-      await expect(change()).rejects.toThrow('is only read here');
+      await expect(change()).rejects.toThrow('cannot be modified: the disk is read-only');
     await file.sync();
     await file.close();
     const made = await disk.open(join(folder, 'g'), { create: true });
@@ -138,7 +141,7 @@ describe('a disk that is only read', () => {
   });
 });
 
-/** No byte fits below that folder. */
+/** Wraps a disk so that appending to any file under `full` fails with ENOSPC. */
 function fullAt(disk: Disk, full: string): Disk {
   return {
     ...disk,

@@ -1,6 +1,9 @@
 import fc from 'fast-check';
 
-/** What a replica of the old cluster holds: the terms of its entries, and where snapshot and log begin. */
+/**
+ * The state of one replica of the old cluster: the terms of its entries, its snapshot index and its
+ * compaction point.
+ */
 export interface OldReplica {
   readonly log: number[];
   term: number;
@@ -9,10 +12,13 @@ export interface OldReplica {
   floorIndex: number;
 }
 
-/** A deliberately plain Raft of terms: elections, replication and commitment by whoever is heard (paper, figure 2). */
+/**
+ * The result of running a minimal Raft model that tracks only terms: elections, replication and commitment
+ * (paper, figure 2).
+ */
 export interface OldCluster {
   readonly replicas: readonly OldReplica[];
-  /** Term by index of everything that was ever committed. */
+  /** The term of every entry that was ever committed, by index. */
   readonly committed: ReadonlyMap<number, number>;
 }
 
@@ -68,7 +74,10 @@ export function playOldCluster(size: number, steps: readonly Step[]): OldCluster
   return { replicas, committed };
 }
 
-/** In a term that nobody heard was in: so each votes at most once in it. Whoever votes follows. */
+/**
+ * Runs an election in a term higher than any so far, so that each replica votes at most once in it. Voters
+ * adopt that term.
+ */
 function isElected(
   candidate: OldReplica,
   replicas: readonly OldReplica[],
@@ -87,7 +96,10 @@ function isElected(
   return true;
 }
 
-/** The logs of whom the leader hears come to be a prefix of its own, at most so many entries longer than they agree. */
+/**
+ * Makes each reachable follower match the leader's log, up to `entries` entries beyond their common prefix,
+ * then advances the commit indexes.
+ */
 function replicate(
   leader: OldReplica,
   replicas: readonly OldReplica[],
@@ -101,7 +113,7 @@ function replicate(
     let agreed = Math.min(replica.log.length, leader.log.length);
     while (agreed > 0 && replica.log[agreed - 1] !== leader.log[agreed - 1]) agreed -= 1;
     const match = Math.min(leader.log.length, agreed + entries);
-    // Only a conflict cuts (paper 5.3).
+    // A follower truncates its log only on a conflict (paper 5.3).
     for (let index = agreed + 1; index <= match; index += 1) {
       if (replica.log[index - 1] === leader.log[index - 1]) continue;
       replica.log.length = index - 1;

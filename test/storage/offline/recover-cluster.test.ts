@@ -27,7 +27,7 @@ import {
 
 const members = ['m1', 'm2'].map((id) => ({ id, address: `${id}:7001` }));
 
-/** A disk with a survivor `/old/<name>` for each. */
+/** Creates a disk with a survivor directory `/old/<name>` for each replica. */
 async function diskWith(replicas: Readonly<Record<string, ReplicaContent>>): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   for (const [name, content] of Object.entries(replicas))
@@ -42,7 +42,7 @@ function recover(disk: MemoryDisk, names: readonly string[], options: Options = 
   return recoverCluster({ survivors, out: '/new', members, doors: doorsOn(disk), ...options });
 }
 
-/** After an account was read. */
+/** Runs a recovery to get its report, then runs it again with the confirmation phrase. */
 async function confirmed(
   disk: MemoryDisk,
   names: readonly string[],
@@ -57,7 +57,7 @@ const oldFilesOf = (disk: MemoryDisk): Map<string, Buffer> =>
     [...disk.files].filter(([path]) => path.startsWith('/old')).map(([path, b]) => [path, Buffer.from(b)]),
   );
 
-/** What stands on the disk beside the survivors. */
+/** Lists the top-level names on the disk other than the survivors' folder. */
 const leftOn = async (disk: MemoryDisk): Promise<string[]> =>
   (await disk.list('/')).filter((name) => name !== 'old');
 
@@ -66,8 +66,8 @@ const three: Readonly<Record<string, ReplicaContent>> = {
   n2: { id: 'n2', entries: logOf([1, 1, 2, 2, 3]), term: 3 },
 };
 
-describe('a recovery', () => {
-  it('changes nothing until it is confirmed, and tells what each survivor holds and which is chosen', async () => {
+describe('recovering a cluster from survivors', () => {
+  it('changes nothing until confirmed, and reports what each survivor holds and which is chosen', async () => {
     const disk = await diskWith(three);
     const before = oldFilesOf(disk);
     const { account, cluster } = await recover(disk, ['n1', 'n2']);
@@ -93,7 +93,7 @@ describe('a recovery', () => {
     expect((await recover(disk, ['n1', 'n2'])).account.phrase).toBe(account.phrase);
   });
 
-  it('is not confirmed by the phrase of another account', async () => {
+  it('is not confirmed by the phrase of a report for other survivors or members', async () => {
     const disk = await diskWith(three);
     const { phrase } = (await recover(disk, ['n1', 'n2'])).account;
     const others: [readonly string[], Options][] = [
@@ -109,7 +109,7 @@ describe('a recovery', () => {
     expect((await recover(disk, ['n1', 'n2'], { confirm: phrase })).cluster).not.toBeNull();
   });
 
-  it('gives every member the same log, in which the new configuration alone is in force', async () => {
+  it('gives every member the same log, with the new configuration as its only one', async () => {
     const entries: Entry[] = [
       ...logOf([1, 1]),
       { kind: 'noop', index: 3, term: 2 },
@@ -120,7 +120,7 @@ describe('a recovery', () => {
     const disk = await diskWith({ n1: { id: 'n1', entries, term: 9 } });
     const before = oldFilesOf(disk);
     const { cluster } = await confirmed(disk, ['n1']);
-    if (cluster === null) throw new Error('it was not made');
+    if (cluster === null) throw new Error('no cluster was created');
     expect(oldFilesOf(disk)).toEqual(before);
     expect(await leftOn(disk)).toEqual(['new']);
     const { clusterId, configuration } = cluster;
@@ -145,9 +145,9 @@ describe('a recovery', () => {
   });
 
   it.each([
-    ['and a log that begins there', true],
-    ['and a log that begins before it', false],
-  ])('keeps a snapshot %s, with the entries after it', async (_what, floor) => {
+    ['when the log is compacted up to it', true],
+    ['when the log starts before it', false],
+  ])('keeps a snapshot and the entries after it %s', async (_what, floor) => {
     const entries = [...logOf([1, 1, 2, 2]), configurationEntry(5, 3), command(6, 3)];
     const snapshot = { index: 3, term: 2, content: 'the state at 3', floor };
     const disk = await diskWith({ n1: { id: 'n1', entries, snapshot } });
@@ -163,9 +163,9 @@ describe('a recovery', () => {
   });
 
   it.each([
-    ['ahead of the log', 9, 2],
-    ['of another term than the log has there', 2, 2],
-  ])('takes a snapshot %s for the whole of the log, as an opening would', async (_what, index, term) => {
+    ['beyond the end of the log', 9, 2],
+    ['whose term conflicts with the log', 2, 2],
+  ])('discards the log in favour of a snapshot %s, as a normal open would', async (_what, index, term) => {
     const snapshot = { index, term, content: 'the state', floor: false };
     const disk = await diskWith({ n1: { id: 'n1', entries: logOf([1, 1, 1, 1]), term: 1, snapshot } });
     const { account, cluster } = await confirmed(disk, ['n1']);
@@ -176,7 +176,7 @@ describe('a recovery', () => {
     expect(found.recovered).toMatchObject({ lastIndex: index, hardState: { term: term + 1 } });
   });
 
-  it('tells what is in no member’s log: where logs part, and on a damaged survivor', async () => {
+  it('reports the diverging entries that are left out, and the damage of a corrupt survivor', async () => {
     const disk = await diskWith({
       ...three,
       n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 2, 2]) },
@@ -191,11 +191,11 @@ describe('a recovery', () => {
     ]);
     const { damage, held, identity } = account.survivors[3] ?? {};
     expect([held, identity?.id]).toEqual([null, 'n4']);
-    expect(damage).toMatch(/^\/old\/n4: shard 0, group default: missing or changed/);
+    expect(damage).toMatch(/^\/old\/n4: shard 0, group default: missing or corrupt/);
     expect(cluster?.last).toEqual({ index: 5, term: 3 });
   });
 
-  it('finds damage that opening a log by its indexes does not, and takes another', async () => {
+  it('detects corruption inside an indexed segment, and chooses another survivor', async () => {
     const rotten = { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3, 3, 3]), segmentBytes: 512 };
     const disk = await diskWith({ ...three, n3: rotten });
     expect(disk.files.has('/old/n3/shard-0/000000000002.index')).toBe(true);
@@ -204,13 +204,13 @@ describe('a recovery', () => {
     const before = oldFilesOf(disk);
     const { account, cluster } = await confirmed(disk, ['n1', 'n2', 'n3']);
     expect(account.survivors[2]).toMatchObject({ held: null });
-    expect(account.survivors[2]?.damage).toMatch(/^\/old\/n3: shard 0, group default: missing or changed/);
+    expect(account.survivors[2]?.damage).toMatch(/^\/old\/n3: shard 0, group default: missing or corrupt/);
     expect(account.chosen.directory).toBe('/old/n2');
     expect(cluster?.last).toEqual({ index: 5, term: 3 });
     expect(oldFilesOf(disk)).toEqual(before);
   });
 
-  it('takes a survivor of which a file cannot be read for a damaged one', async () => {
+  it('treats a survivor with an unreadable file as damaged', async () => {
     const disk = await diskWith({ ...three, n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3]) } });
     const { open } = disk;
     disk.open = async (path, options) => {
@@ -228,7 +228,7 @@ describe('a recovery', () => {
     expect(await leftOn(disk)).toEqual(['new']);
   });
 
-  it('goes on without a directory that is being put aside, and says what to do', async () => {
+  it('skips a directory whose quarantine is unfinished, and says what to do', async () => {
     const disk = await diskWith({ ...three, n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3]) } });
     const found = await readIdentity(disk, '/old/n3');
     if (found.kind !== 'found') throw new Error('no identity');
@@ -236,19 +236,21 @@ describe('a recovery', () => {
     await writeIdentity(disk, '/old/n3', { ...found.identity, boot: 0, putAside });
     const { account, cluster } = await confirmed(disk, ['n1', 'n2', 'n3']);
     expect(account.survivors[2]?.held).toBeNull();
-    expect(account.survivors[2]?.damage).toMatch(/being put aside in damaged-1.*give \/old\/n3\/damaged-1$/);
+    expect(account.survivors[2]?.damage).toMatch(
+      /being quarantined in damaged-1.*pass \/old\/n3\/damaged-1$/,
+    );
     expect(account.chosen.directory).toBe('/old/n2');
     expect(cluster?.last).toEqual({ index: 5, term: 3 });
     const options = { doors: doorsOn(disk), scratch: '/scratch', decode: true };
     expect((await inspectDirectory('/old/n3', options)).findings).toEqual([
       {
         kind: 'note',
-        what: 'what the storage was is being put aside in damaged-1; opening it goes on with that',
+        what: 'the old data is being quarantined in damaged-1; opening the storage will finish that',
       },
     ]);
   });
 
-  it('takes the log of a directory that was put aside, though its term and vote are lost', async () => {
+  it('can use the log of a quarantined directory, although its term and vote are lost', async () => {
     const disk = await diskWith({ ...three, n2: { id: 'n2', entries: logOf([1, 1, 2, 2, 3]), term: 8 } });
     const doors = doorsOn(disk);
     for (const name of ['hard-state-1', 'hard-state-2']) await disk.remove(`/old/n2/${name}`);
@@ -271,7 +273,7 @@ describe('a recovery', () => {
     expect(entries).toHaveLength(5);
   });
 
-  it('says so when the survivors could go on by themselves', async () => {
+  it('reports whether the survivors still form a quorum', async () => {
     const disk = new MemoryDisk();
     const doors = doorsOn(disk);
     const incarnations: Record<string, string> = {};
@@ -295,13 +297,13 @@ describe('a recovery', () => {
     expect(both).toMatchObject({ isQuorum: true, voters: { all: 3, surviving: 2 } });
     const one = (await recover(disk, ['n1'])).account;
     expect(one).toMatchObject({ isQuorum: false, voters: { all: 3, surviving: 1 } });
-    // It has its log, but it will never vote again.
+    // This survivor still has its log, but can never vote again.
     for (const name of ['hard-state-1', 'hard-state-2']) await disk.remove(`/old/n2/${name}`);
     const lost = (await recover(disk, ['n1', 'n2'])).account;
     expect(lost).toMatchObject({ isQuorum: false, voters: { all: 3, surviving: 1 } });
   });
 
-  it('keeps backend and shards, and works on real directories, which stay as they are', async () => {
+  it('preserves the backend and shard count, and leaves real survivor directories unchanged', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'kontiki-recover-'));
     onTestFinished(() => rm(folder, { recursive: true, force: true }));
     const doors = doorsOn(nodeDisk());
@@ -314,21 +316,21 @@ describe('a recovery', () => {
     expect(cluster).toMatchObject({ group: 'orders', last: { index: 3, term: 2 } });
     const found = await openReplica(doors, join(options.out, 'm2'), { id: 'm2', ...settings });
     expect(found.entries.slice(1)).toEqual([command(2, 1), command(3, 2)]);
-    // The survivor was opened once, when it was written.
+    // The survivor had been opened only once before, when it was written.
     expect((await openReplica(doors, old, { id: 'n1', ...settings })).identity.boot).toBe(2);
   });
 });
 
-/** A flipped bit in the second block of a log: no crash does that. */
+/** Flips a bit in the middle of a log's first segment, which no crash could do. */
 function damageLog(disk: MemoryDisk, directory: string): void {
   const bytes = disk.files.get(`${directory}/shard-0/000000000001.blocks`);
   bytes?.writeUInt8(bytes.readUInt8(bytes.length >> 1) ^ 1, bytes.length >> 1);
 }
 
-describe('survivors that make no cluster are refused, and nothing is made of them', () => {
+describe('a recovery is refused, and creates nothing,', () => {
   const refusals: [string, Readonly<Record<string, ReplicaContent>>, string, string][] = [
     [
-      'of two clusters',
+      'if the survivors belong to two clusters',
       {
         n1: { id: 'n1', entries: logOf([1]) },
         n2: { id: 'n2', entries: logOf([1]), clusterId: '00000000000000bb' },
@@ -337,18 +339,23 @@ describe('survivors that make no cluster are refused, and nothing is made of the
       '/old/n1 belongs to cluster 00000000000000aa, but /old/n2 to 00000000000000bb',
     ],
     [
-      'of two groups',
+      'if the survivors hold different groups',
       { n1: { id: 'n1', entries: logOf([1]) }, n2: { id: 'n2', entries: logOf([1]), group: 'orders' } },
       'several-groups',
       '/old/n1 holds group default, and /old/n2 group orders',
     ],
     [
-      'one of no cluster',
+      'if a survivor belongs to no cluster',
       { n1: { id: 'n1', entries: logOf([1]) }, n2: { id: 'n2', entries: [], clusterId: null } },
       'nothing-to-recover',
-      '/old/n2 belongs to no cluster yet',
+      '/old/n2 does not belong to a cluster yet',
     ],
-    ['without an entry', { n1: { id: 'n1', entries: [], term: 1 } }, 'nothing-to-recover', 'hold no entry'],
+    [
+      'if the survivors hold no entries',
+      { n1: { id: 'n1', entries: [], term: 1 } },
+      'nothing-to-recover',
+      'hold no entries',
+    ],
   ];
   it.each(refusals)('%s', async (_what, replicas, reason, message) => {
     const disk = await diskWith(replicas);
@@ -358,7 +365,7 @@ describe('survivors that make no cluster are refused, and nothing is made of the
     expect(await leftOn(disk)).toEqual([]);
   });
 
-  it('with several groups in one directory', async () => {
+  it('if a directory holds several groups and none is chosen', async () => {
     const disk = await diskWith({ n1: { id: 'n1', entries: logOf([1]) } });
     const instance = await fileStorage({ directory: '/old/n1', doors: doorsOn(disk) }).open({ id: 'n1' });
     const log = await instance.openLog('orders');
@@ -370,7 +377,7 @@ describe('survivors that make no cluster are refused, and nothing is made of the
     await expect(refused).rejects.toThrow('(default, orders)');
   });
 
-  it('that are running, given twice, or copies of each other', async () => {
+  it('if a survivor is running, listed twice, or a copy of another', async () => {
     const disk = await diskWith(three);
     const running = await fileStorage({ directory: '/old/n2', doors: doorsOn(disk) }).open({ id: 'n2' });
     const refused = recover(disk, ['n1', 'n2']);
@@ -383,24 +390,24 @@ describe('survivors that make no cluster are refused, and nothing is made of the
     }
     await disk.makeDirectory('/old/copy/shard-0');
     const copied = recover(disk, ['n2', 'copy']);
-    await expect(copied).rejects.toThrow('/old/n2 and /old/copy are one replica, n2');
-    // Nothing is held on to: a replica may be started again.
+    await expect(copied).rejects.toThrow('/old/n2 and /old/copy are copies of the same replica, n2');
+    // All locks were released, so a replica can start again.
     await (await fileStorage({ directory: '/old/n1', doors: doorsOn(disk) }).open({ id: 'n1' })).close();
   });
 
-  it('that are not there, or no directories of replicas, and are not touched', async () => {
+  it("if a survivor does not exist or is not a replica's directory", async () => {
     const disk = await diskWith(three);
     await disk.makeDirectory('/old/other');
     disk.files.set('/old/file', Buffer.from('x'));
     for (const name of ['none', 'other']) {
-      await expect(recover(disk, ['n1', name])).rejects.toThrow(`/old/${name} is no directory of a replica`);
+      await expect(recover(disk, ['n1', name])).rejects.toThrow(`/old/${name} is not a replica's directory`);
     }
     await expect(recover(disk, ['n1', 'file'])).rejects.toMatchObject({ reason: 'unreadable' });
     await expect(recover(disk, [])).rejects.toThrow('expected at least one directory');
     expect(await disk.list('/old/other')).toEqual([]);
   });
 
-  it('that are damaged, all of them: by an identity, a block, a floor without its snapshot', async () => {
+  it('if every survivor is damaged, whether in its identity, a block or its snapshot', async () => {
     const disk = await diskWith({
       n1: { id: 'n1', entries: logOf([1, 1, 1]) },
       n2: {
@@ -423,18 +430,18 @@ describe('survivors that make no cluster are refused, and nothing is made of the
   });
 
   it.each(['/old/n1/new', '/old/n1/log/../new/', '/old/./n1//segments/new', '/old/n1'])(
-    'for a target within a survivor, which would be copied into itself: %s',
+    'if the output folder lies inside a survivor: %s',
     async (out) => {
       const disk = await diskWith(three);
       const before = oldFilesOf(disk);
       const refused = recover(disk, ['n2', 'n1'], { out });
       await expect(refused).rejects.toMatchObject({ reason: 'wrong-options' });
-      await expect(refused).rejects.toThrow(/out: .* is within \/old\/n1/);
+      await expect(refused).rejects.toThrow(/out: .* is inside \/old\/n1/);
       expect(oldFilesOf(disk)).toEqual(before);
     },
   );
 
-  it('for members or a target that cannot be', async () => {
+  it('if the member list is invalid or the output folder is not empty', async () => {
     const disk = await diskWith(three);
     const twice = [...members, { id: 'm1', address: 'm3:7001' }];
     await expect(recover(disk, ['n1'], { members: twice })).rejects.toThrow('m1 is listed twice');
@@ -445,8 +452,8 @@ describe('survivors that make no cluster are refused, and nothing is made of the
   });
 });
 
-describe('a recovery that does not come to its end', () => {
-  it('because one change of the disk fails leaves nothing but the survivors', async () => {
+describe('an interrupted recovery', () => {
+  it('leaves only the unchanged survivors when any one disk operation fails', async () => {
     const healthy = await diskWith(three);
     const { phrase: confirm } = (await recover(healthy, ['n1', 'n2'])).account;
     const from = healthy.changes;
@@ -469,13 +476,13 @@ describe('a recovery that does not come to its end', () => {
         expect(ended).not.toBeNull();
         expect(await disk.list('/new')).toEqual(['m1', 'm2']);
       }
-      // All of them can be opened again: no lock is left.
+      // No lock is left, so the survivor can be opened again.
       await (await fileStorage({ directory: '/old/n1', doors: doorsOn(disk) }).open({ id: 'n1' })).close();
     }
     expect(failed).toBeGreaterThan(100);
   });
 
-  it('because the machine stops leaves the survivors, and all members or none', async () => {
+  it('leaves the survivors unchanged, and all member directories or none, after a crash', async () => {
     const seen = new Map<string, number>();
     await stoppedEverywhere(async (events) => {
       const machine = new Machine({ seed: 1000 + events, backend: 'files' });
@@ -502,7 +509,8 @@ describe('a recovery that does not come to its end', () => {
         async (_storage, disk, doors) => {
           const left = (await disk.list('/')).filter((name) => name !== 'old');
           seen.set(left.join(), (seen.get(left.join()) ?? 0) + 1);
-          if (ended && !left.includes('new')) throw new Error('it was told, and is not there');
+          if (ended && !left.includes('new'))
+            throw new Error('the recovery succeeded, but its output is missing');
           for (const { id } of left.includes('new') ? members : []) {
             const { entries } = await openReplica(doors, `/new/${id}`, { id });
             if (entries.length !== 3) throw new Error(`${id} holds ${entries.length} entries`);
@@ -520,7 +528,7 @@ describe('a recovery that does not come to its end', () => {
     expect(seen.get('new.partial')).toBeGreaterThan(50);
   });
 
-  it('because it is ended leaves nothing, and no lock', async () => {
+  it('leaves no output and no lock when its signal is aborted', async () => {
     const disk = await diskWith(three);
     const { phrase: confirm } = (await recover(disk, ['n1', 'n2'])).account;
     const end = new AbortController();

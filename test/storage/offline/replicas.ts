@@ -30,7 +30,7 @@ export const doorsOn = (disk: Disk): StorageDoors => ({
   openDatabase: nodeOpenDatabase(),
 });
 
-/** Of voters n1, n2, n3 of the old cluster, by their incarnations. */
+/** Builds a configuration of the old cluster, with voters n1, n2 and n3 and the given incarnations. */
 export const oldConfiguration = (
   id: string,
   incarnations: Readonly<Record<string, string>> = {},
@@ -61,7 +61,7 @@ export const configurationEntry = (index: number, term: number): Entry => ({
   configuration: oldConfiguration(`${index}.${term}`),
 });
 
-/** A log from entry 1: a configuration, then commands, one term for each. */
+/** Builds a log with the given terms: a configuration at index 1, followed by commands. */
 export function logOf(terms: readonly number[]): Entry[] {
   return terms.map((term, position) => {
     const index = position + 1;
@@ -82,12 +82,12 @@ export interface ReplicaContent {
     readonly index: number;
     readonly term: number;
     readonly content: string;
-    /** Whether the log begins there. */
+    /** Whether the log is compacted up to the snapshot. */
     readonly floor: boolean;
   };
 }
 
-/** A directory as a stopped replica of the old cluster leaves it. */
+/** Writes a directory like the one that a stopped replica of the old cluster leaves. */
 export async function writeReplica(
   doors: StorageDoors,
   directory: string,
@@ -117,7 +117,7 @@ export async function writeReplica(
   return instance.identity;
 }
 
-/** What a replica that is started on a directory would find there. */
+/** The state that a replica finds when it opens a directory. */
 export interface FoundReplica {
   readonly identity: StorageIdentity;
   readonly recovered: RecoveredLog;
@@ -155,7 +155,7 @@ export async function openReplica(
   }
 }
 
-/** A backup of that content, as a replica gives it. */
+/** Builds a backup file with the given snapshot content, as `node.backup()` would. */
 export function backupOf(content: string, of: Partial<BackupHeader> = {}): Buffer {
   const bytes = Buffer.from(content);
   const inner = backupDigest();

@@ -19,12 +19,12 @@ async function diskWith(backup: Buffer): Promise<MemoryDisk> {
 const restore = (disk: MemoryDisk, options: Partial<RestoreOptions> = {}) =>
   restoreBackup({ backup: '/data/backup', out: '/data/new', members, doors: doorsOn(disk), ...options });
 
-/** What stands beside the backup. */
+/** Lists the names in `/data` other than the backup file. */
 const leftOn = async (disk: MemoryDisk): Promise<string[]> =>
   (await disk.list('/data')).filter((name) => name !== 'backup');
 
-describe('a restored cluster', () => {
-  it('has every member begin with the snapshot alone, under a new cluster id and new incarnations', async () => {
+describe('a cluster restored from a backup', () => {
+  it('starts every member with only the snapshot, under a new cluster id and new incarnations', async () => {
     const disk = await diskWith(backupOf(STATE));
     const before = Buffer.from(disk.files.get('/data/backup') ?? []);
     const cluster = await restore(disk, { out: '/data/new/' });
@@ -54,7 +54,7 @@ describe('a restored cluster', () => {
     }
   });
 
-  it('may be of an empty state, of another group, over an empty folder, in other shards', async () => {
+  it('supports an empty state, a non-default group, an existing empty folder and several shards', async () => {
     const disk = await diskWith(backupOf('', { group: 'orders' }));
     await disk.makeDirectory('/data/new');
     const cluster = await restore(disk, { shards: 3 });
@@ -63,7 +63,7 @@ describe('a restored cluster', () => {
     expect((await openReplica(doorsOn(disk), '/data/new/m2', as)).content).toBe('');
   });
 
-  it('is made again under another id and with other incarnations', async () => {
+  it('gets a different cluster id and different incarnations each time', async () => {
     const disk = await diskWith(backupOf(STATE));
     const [one, two] = [await restore(disk), await restore(disk, { out: '/data/other' })];
     expect(one.clusterId).not.toBe(two.clusterId);
@@ -73,10 +73,10 @@ describe('a restored cluster', () => {
   });
 });
 
-describe('a backup that is not whole', () => {
+describe('an invalid backup file', () => {
   const backup = backupOf(STATE);
 
-  it('is refused wherever it breaks off, and nothing is made', async () => {
+  it('is refused if truncated at any length, and nothing is created', async () => {
     const reasons = new Set<string>();
     for (let length = 0; length < backup.length; length += 1) {
       const disk = await diskWith(backup.subarray(0, length));
@@ -88,7 +88,7 @@ describe('a backup that is not whole', () => {
     expect([...reasons].sort()).toEqual(['damaged', 'not-a-backup']);
   });
 
-  it('is refused whichever bit is changed, and nothing is made', async () => {
+  it('is refused if a bit of any byte is flipped, and nothing is created', async () => {
     const reasons = new Map<string, number>();
     for (let at = 0; at < backup.length; at += 1) {
       const changed = Buffer.from(backup);
@@ -100,28 +100,38 @@ describe('a backup that is not whole', () => {
       reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
       expect(await leftOn(disk)).toEqual([]);
     }
-    // In the magic word, and everywhere else.
+    // A flip in the 16 magic bytes gives `not-a-backup`, and a flip anywhere else gives `damaged`.
     expect(Object.fromEntries(reasons)).toEqual({ 'not-a-backup': 16, damaged: backup.length - 16 });
   });
 
   it.each([
-    ['goes on after its end', Buffer.concat([backup, Buffer.from('x')]), 'damaged', 'goes on after its end'],
-    ['is another file', Buffer.from('#!/bin/sh\nexit 0\n'), 'not-a-backup', 'begins with other bytes'],
-    ['is empty', Buffer.alloc(0), 'not-a-backup', 'begins with other bytes'],
+    [
+      'has trailing data',
+      Buffer.concat([backup, Buffer.from('x')]),
+      'damaged',
+      'has extra data after its end',
+    ],
+    [
+      'is some other kind of file',
+      Buffer.from('#!/bin/sh\nexit 0\n'),
+      'not-a-backup',
+      'does not start with the backup signature',
+    ],
+    ['is empty', Buffer.alloc(0), 'not-a-backup', 'does not start with the backup signature'],
   ])('that %s is refused', async (_what, bytes, reason, message) => {
     const refused = restore(await diskWith(bytes));
     await expect(refused).rejects.toMatchObject({ code: 'KONTIKI_RECOVERY_REFUSED', reason });
     await expect(refused).rejects.toThrow(message);
   });
 
-  it('of a later version is refused as such', async () => {
+  it('with a newer format version is refused as `other-version`', async () => {
     const later = withVersion(backup, 2);
     const refused = restore(await diskWith(later));
     await expect(refused).rejects.toMatchObject({ reason: 'other-version' });
     await expect(refused).rejects.toThrow('format 2');
   });
 
-  it('whose content is not that of its header is refused, though its checksum is right', async () => {
+  it('whose content does not match the digest in its header is refused, despite a valid checksum', async () => {
     const disk = await diskWith(backupOf(STATE, { digest: '0'.repeat(64) }));
     await expect(restore(disk)).rejects.toMatchObject({ code: 'KONTIKI_SNAPSHOT_MISMATCH' });
     expect(await leftOn(disk)).toEqual([]);
@@ -134,28 +144,28 @@ describe('a backup that is not whole', () => {
     { term: -1 },
     { size: 1.5 },
     { digest: 'abc' },
-  ])('whose header says %o is refused, though its checksum is right', async (of) => {
+  ])('whose header contains %o is refused, despite a valid checksum', async (of) => {
     await expect(restore(await diskWith(backupOf('', of)))).rejects.toMatchObject({ reason: 'damaged' });
   });
 
-  it('that is not there is refused', async () => {
+  it('that does not exist is refused as `unreadable`', async () => {
     const refused = restore(await diskWith(backup), { backup: '/data/none' });
     await expect(refused).rejects.toMatchObject({ reason: 'unreadable' });
     await expect(refused).rejects.toThrow('/data/none: there is no such file');
   });
 });
 
-describe('what is asked for', () => {
+describe('a restore with invalid options', () => {
   const backup = backupOf(STATE);
 
   it.each([
     [[], 'expected at least one'],
     [[...members, { id: 'm1', address: 'x:1' }], 'members[3].id: m1 is listed twice'],
     [[...members, { id: 'm4', address: 'm1:7001' }], 'members[3].address: m1:7001 is listed twice'],
-    [[{ id: '../up', address: 'x:1' }], '"../up" is no id'],
-    [[{ id: '..', address: 'x:1' }], '".." is no id'],
-    [[{ id: 'm1', address: '' }], 'members[0].address: expected where'],
-  ])('is refused with what is wrong: members %j', async (wrong, message) => {
+    [[{ id: '../up', address: 'x:1' }], '"../up" is not a valid id'],
+    [[{ id: '..', address: 'x:1' }], '".." is not a valid id'],
+    [[{ id: 'm1', address: '' }], 'members[0].address: expected the address'],
+  ])('is refused with a message naming the problem: members %j', async (wrong, message) => {
     const refused = restore(await diskWith(backup), { members: wrong });
     await expect(refused).rejects.toMatchObject({ reason: 'wrong-options' });
     await expect(refused).rejects.toThrow(message);
@@ -165,54 +175,59 @@ describe('what is asked for', () => {
     await expect(restore(await diskWith(backup), { shards })).rejects.toThrow('shards: found');
   });
 
-  it('is refused where something is already, which stays as it is', async () => {
+  it('is refused, changing nothing, if the output folder is not empty, is a file or has no parent', async () => {
     const disk = await diskWith(backup);
     await restore(disk);
     const before = new MemoryDisk(disk).files;
     await expect(restore(disk)).rejects.toMatchObject({ reason: 'target-exists' });
     await expect(restore(disk, { out: '/data/backup' })).rejects.toThrow('is a file');
     for (const out of ['/none/new', '/data/backup/new']) {
-      await expect(restore(disk, { out })).rejects.toThrow(/out: there is no folder .*; make it first/);
+      await expect(restore(disk, { out })).rejects.toThrow(
+        /out: the folder .* does not exist; create it first/,
+      );
     }
     expect(disk.files).toEqual(before);
   });
 
-  it('is refused where a killed run left something, which stays for whoever may want it', async () => {
+  it('is refused if a killed run left a partial folder, which is kept', async () => {
     const disk = await diskWith(backup);
     await disk.makeDirectory('/data/new.partial/result');
-    await expect(restore(disk)).rejects.toThrow('/data/new.partial is there already and is not empty');
+    await expect(restore(disk)).rejects.toThrow('/data/new.partial already exists and is not empty');
     expect(await leftOn(disk)).toEqual(['new.partial']);
   });
 });
 
-describe('a restore that does not come to its end', () => {
-  it.each(['ENOSPC', 'EIO'])('because one change of the disk fails with %s leaves nothing', async (code) => {
-    const healthy = await diskWith(backupOf(STATE));
-    await restore(healthy);
-    const { changes } = healthy;
-    let failed = 0;
-    for (let change = 1; change <= changes; change += 1) {
-      const disk = await diskWith(backupOf(STATE));
-      disk.failAt(change, code);
-      const ended = await restore(disk).then(
-        () => 'made',
-        (error: unknown) => error,
-      );
-      if (ended === 'made') {
-        // What failed was a removal of what had served.
-        expect((await openReplica(doorsOn(disk), '/data/new/m3', { id: 'm3' })).content).toBe(STATE);
-        expect(await disk.list('/data/new')).toEqual(['m1', 'm2', 'm3']);
-        continue;
+describe('an interrupted restore', () => {
+  it.each(['ENOSPC', 'EIO'])(
+    'leaves nothing behind when any one disk operation fails with %s',
+    async (code) => {
+      const healthy = await diskWith(backupOf(STATE));
+      await restore(healthy);
+      const { changes } = healthy;
+      let failed = 0;
+      for (let change = 1; change <= changes; change += 1) {
+        const disk = await diskWith(backupOf(STATE));
+        disk.failAt(change, code);
+        const ended = await restore(disk).then(
+          () => 'made',
+          (error: unknown) => error,
+        );
+        if (ended === 'made') {
+          // The restore succeeded, because only the cleanup of temporary files failed.
+          expect((await openReplica(doorsOn(disk), '/data/new/m3', { id: 'm3' })).content).toBe(STATE);
+          expect(await disk.list('/data/new')).toEqual(['m1', 'm2', 'm3']);
+          continue;
+        }
+        failed += 1;
+        expect(ended, `change ${change}`).toBeInstanceOf(Error);
+        expect(await leftOn(disk), `change ${change}`).toEqual([]);
       }
-      failed += 1;
-      expect(ended, `change ${change}`).toBeInstanceOf(Error);
-      expect(await leftOn(disk), `change ${change}`).toEqual([]);
-    }
-    expect(failed).toBeGreaterThan(50);
-    expect(changes - failed).toBeLessThan(10);
-  });
+      expect(failed).toBeGreaterThan(50);
+      expect(changes - failed).toBeLessThan(10);
+    },
+  );
 
-  it('because it is ended leaves nothing', async () => {
+  it('leaves nothing behind when its signal is aborted', async () => {
     const healthy = await diskWith(backupOf(STATE));
     await restore(healthy);
     let ended = 0;
@@ -235,7 +250,7 @@ describe('a restore that does not come to its end', () => {
     expect(ended).toBeGreaterThan(15);
   });
 
-  it('because the machine stops leaves all members, or a folder that no replica is started on', async () => {
+  it('leaves either all member directories or only a `.partial` folder after a crash', async () => {
     const seen = new Map<string, number>();
     const two = members.slice(0, 2);
     const stops = await stoppedEverywhere(async (events) => {
@@ -262,7 +277,7 @@ describe('a restore that does not come to its end', () => {
           const left = (await disk.list('/data')).filter((name) => name !== 'backup');
           seen.set(left.join(), (seen.get(left.join()) ?? 0) + 1);
           if (!left.includes('new')) {
-            if (ended) throw new Error('it was told, and is not there');
+            if (ended) throw new Error('the restore succeeded, but its output is missing');
             return;
           }
           const clusters = new Set<string | null>();
@@ -274,7 +289,7 @@ describe('a restore that does not come to its end', () => {
             clusters.add(found.identity.clusterId);
           }
           if (clusters.size !== 1 || clusters.has(null))
-            throw new Error('the members are not of one cluster');
+            throw new Error('the members do not share one cluster id');
         },
         { power: true },
       );
@@ -286,7 +301,7 @@ describe('a restore that does not come to its end', () => {
   });
 });
 
-/** With a checksum that is right, as that version would write it. */
+/** Returns the backup with a different format version and a matching head checksum. */
 function withVersion(backup: Buffer, version: number): Buffer {
   const changed = Buffer.from(backup);
   changed.writeUInt32LE(version, 16);
