@@ -82,8 +82,8 @@ export class Nodes {
 export async function eventually<T>(look: () => T | undefined): Promise<T> {
   const until = performance.now() + 10_000;
   for (;;) {
-    const found = look();
-    if (found !== undefined) return found;
+    const value = look();
+    if (value !== undefined) return value;
     if (performance.now() > until) throw new Error('the condition was not met within 10 s');
     await new Promise((resolve) => setTimeout(resolve, 5));
   }

@@ -52,7 +52,7 @@ describe('a server that joins a cluster', () => {
     expect(await leader.propose(1)).toBe(6);
   });
 
-  it('can be changed as soon as it is elected leader: the change waits for the first entry of its term', async () => {
+  it('a change requested as soon as a leader is elected waits for the first entry of its term', async () => {
     const founder = await nodes.open({ id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } });
     const change = new Promise<Configuration>((resolve, reject) => {
       founder.once('leader-changed', () => {
