@@ -27,6 +27,7 @@ export interface Told {
 /** Asserts that every acknowledged write was applied exactly once, and that nothing else was applied. */
 export function expectExactlyOnce({ acknowledged, applied, failures }: Told): void {
   expect(failures).toEqual([]);
+  expect(acknowledged).not.toEqual({});
   const once = Object.entries(acknowledged).map(([writer, number]) => [
     writer,
     { applied: number, outOfOrder: 0 },

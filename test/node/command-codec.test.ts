@@ -67,15 +67,18 @@ describe('the default codec', () => {
   });
 
   it('produces the same bytes as the first release, so that cached results are identical', () => {
+    let compared = 0;
     fc.assert(
       fc.property(anything, (value) => {
         const bytes = encoded(value);
         // The first release encoded -0 as 0.
         if (bytes === null || Buffer.from(bytes).includes('cb8000000000000000', 'hex')) return;
         expect(first.pack(value).equals(bytes)).toBe(true);
+        compared += 1;
       }),
       { seed: 5, numRuns: 2_000 },
     );
+    expect(compared).toBeGreaterThan(500);
   });
 
   it.each([

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
 import { msgpackCodec } from '../../src/node/command-codec.ts';
+import { ValueRefused } from '../../src/node/errors.ts';
 import { checkPacked } from '../../src/node/packed-check.ts';
 
 const codec = msgpackCodec();
@@ -27,17 +28,21 @@ it('checkPacked accepts everything that the default codec encodes', () => {
     Array.from({ length: 70_000 }, () => 1),
   ];
   expect(() => checkPacked(codec.encode(kinds))).not.toThrow();
+  let checked = 0;
   fc.assert(
     fc.property(fc.anything({ withDate: true, withTypedArray: true, withBigInt: true }), (value) => {
       let packed: Uint8Array;
       try {
         packed = codec.encode(value);
-      } catch {
+      } catch (error) {
+        expect(error).toBeInstanceOf(ValueRefused);
         return;
       }
       checkPacked(packed);
+      checked += 1;
     }),
   );
+  expect(checked).toBeGreaterThan(50);
 });
 
 it('checkPacked accepts a value encoded by the first release', () => {

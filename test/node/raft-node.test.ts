@@ -194,9 +194,8 @@ describe('a single replica', () => {
       process.removeAllListeners('uncaughtException');
       for (const listener of listeners) process.on('uncaughtException', listener as (error: Error) => void);
     }
-    expect(uncaught.every((error) => error instanceof Error && error.message === 'listener error')).toBe(
-      true,
-    );
+    expect(uncaught.length).toBeGreaterThan(0);
+    expect(uncaught).toEqual(uncaught.map(() => new Error('listener error')));
   });
 });
 

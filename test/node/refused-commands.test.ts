@@ -39,7 +39,9 @@ const refused = {
 async function snapshots(all: readonly Node[]): Promise<Set<string>> {
   const last = Math.max(...all.map((node) => node.status().appliedIndex));
   await eventually(() => truth(all.every((node) => node.status().appliedIndex === last)));
-  return new Set((await Promise.all(all.map((node) => node.snapshot()))).map((meta) => String(meta?.digest)));
+  const taken = await Promise.all(all.map((node) => node.snapshot()));
+  expect(taken).not.toContain(null);
+  return new Set(taken.map((meta) => String(meta?.digest)));
 }
 
 describe.each([false, true])('a command that the state machine refuses (asynchronously: %s)', (isSlow) => {
