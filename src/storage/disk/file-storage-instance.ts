@@ -156,7 +156,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       const concerned = this.isShared ? [group] : this.groups;
       throw this.#refusal(group, verdict, await this.#lostPromises(concerned));
     }
-    const log = await openedLog({ shard, found, group, place: this.#placeOf(group) }, verdict, judgement);
+    const log = await openedLog({ shard, found, group, label: this.#placeOf(group) }, verdict, judgement);
     if (verdict.kind === 'clean') {
       // A shared storage defers the open record until the log's first write, to avoid one sync each for
       // hundreds of logs.
@@ -334,8 +334,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     });
     for (let number = 0; number < shards; number += 1) {
       const isThere = isNew || names.includes(shardName(number));
-      const place = { ...settings, seed: this.seed, number, isThere };
-      this.#shards.push(await openShard(place, this.#marks, this));
+      const shardOptions = { ...settings, seed: this.seed, number, isThere };
+      this.#shards.push(await openShard(shardOptions, this.#marks, this));
     }
     await disk.syncDirectory(directory);
   }
@@ -366,7 +366,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       if (isRefused(verdict) && !(this.isShared && this.#hasHardState))
         throw this.#refusal(group, verdict, await this.#lostPromises(this.groups));
     }
-    if (this.#hasHardState || this.#settings.logAlone === true) return;
+    if (this.#hasHardState || this.#settings.logOnly === true) return;
     // The replica may have voted even though it never had an entry.
     throw damagedLog(this.#settings.directory, bothFilesMissing, { configurations: [] });
   }
@@ -402,7 +402,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const { records: found, floor } = await readRecords(group, places, this.#shardOf(group).found);
     const records: Records = isNew ? { ...found, hardState: { kind: 'none' } } : found;
     const verdict = recover(records);
-    if (this.#settings.logAlone !== true || verdict.kind !== 'hard-state-lost')
+    if (this.#settings.logOnly !== true || verdict.kind !== 'hard-state-lost')
       return { verdict, records, floor };
     this.#lostHardStates.set(group, `${this.#placeOf(group)}: ${describeVerdict(verdict)}`);
     const assumed = { ...records, hardState: hardStateOf(records) };
@@ -472,8 +472,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     let snapshots = this.#snapshots.get(group);
     if (snapshots === undefined) {
       const directory = `${this.#settings.directory}/snapshots-${group}`;
-      const place = { directory, seed: this.seed, failure: () => this.#failure };
-      snapshots = new SnapshotFiles(this.#settings.doors.disk, place);
+      const options = { directory, seed: this.seed, failure: () => this.#failure };
+      snapshots = new SnapshotFiles(this.#settings.doors.disk, options);
       this.#snapshots.set(group, snapshots);
     }
     return snapshots;

@@ -18,7 +18,7 @@ export interface FileStorageSettings {
    * when opened, because damage found later could not be repaired. It opens even if term and vote are lost,
    * with no vote and the highest term in which a block was written.
    */
-  readonly logAlone?: true;
+  readonly logOnly?: true;
   /** Whether several groups share the storage. See `StorageOpenRequest.isShared`. */
   readonly isShared?: true;
 }

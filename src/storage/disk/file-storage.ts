@@ -19,7 +19,7 @@ import {
   seedOf,
 } from './identity-file.ts';
 import { parentOf } from './parent-of.ts';
-import { finishPuttingAside, putAside } from './put-aside.ts';
+import { finishPuttingAside, quarantineStorage } from './put-aside.ts';
 import { nodeStorageDoors, type StorageDoors } from './storage-doors.ts';
 
 export const SEGMENT_BYTES = 64 * 1024 * 1024;
@@ -143,7 +143,7 @@ export async function openDirectory(
         const clusterId = found.kind === 'found' ? found.identity.clusterId : null;
         // Keep the cluster id, so that the new incarnation can only be admitted to the same cluster.
         const begun = { ...newIdentity(settings, request.id), clusterId };
-        const identity = await putAside(settings, begun, lostPromises.what);
+        const identity = await quarantineStorage(settings, begun, lostPromises.what);
         return openIdentity(settings, identity, { isNew: true, lock });
       });
       if (request.onSpace !== undefined) instance.watchSpace(request.onSpace);

@@ -48,7 +48,7 @@ export class GroupLog implements LogStorage {
   readonly group: GroupId;
   readonly recovered: RecoveredLog;
   /** Names the shard and group in messages for an operator. */
-  readonly place: string;
+  readonly label: string;
   readonly blocks: LiveBlocks<StoredBlock>;
   /**
    * False while the log starts at a snapshot instead of at the floor (compaction point) stored on disk.
@@ -91,7 +91,7 @@ export class GroupLog implements LogStorage {
     group: GroupId,
     opened: {
       readonly recovered: RecoveredLog;
-      readonly place: string;
+      readonly label: string;
       readonly blocks: LiveBlocks<StoredBlock>;
       readonly end: LogEnd;
       readonly nextNumber: number;
@@ -102,7 +102,7 @@ export class GroupLog implements LogStorage {
     this.#shard = shard;
     this.group = group;
     this.recovered = opened.recovered;
-    this.place = opened.place;
+    this.label = opened.label;
     this.blocks = opened.blocks;
     this.openRecord = opened.openRecord;
     this.isFloorOnDisk = opened.isFloorOnDisk;
@@ -293,7 +293,7 @@ export class GroupLog implements LogStorage {
     } catch (cause) {
       if (this.#blockOf(index)?.block.header.number !== header.number) return null;
       const last = header.firstIndex + header.entryCount - 1;
-      const what = `${this.place}: block ${header.number}, entries ${header.firstIndex} to ${last}, cannot be read`;
+      const what = `${this.label}: block ${header.number}, entries ${header.firstIndex} to ${last}, cannot be read`;
       throw this.#shard.isShared ? this.#failAlone(block, what, cause) : this.#shard.fail(what, cause);
     }
   }

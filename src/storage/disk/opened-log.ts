@@ -14,7 +14,7 @@ import { replay } from './replay.ts';
 export interface LogPlace extends Pick<OpenedShard, 'shard' | 'found'> {
   readonly group: GroupId;
   /** Names the shard and group in messages for an operator. */
-  readonly place: string;
+  readonly label: string;
 }
 
 /**
@@ -23,7 +23,7 @@ export interface LogPlace extends Pick<OpenedShard, 'shard' | 'found'> {
  * @throws StorageFailed if a configuration entry cannot be read.
  */
 export async function openedLog(
-  { shard, found, group, place }: LogPlace,
+  { shard, found, group, label }: LogPlace,
   verdict: OpenVerdict,
   { floor, lostFloor, covered }: Judgement,
 ): Promise<GroupLog> {
@@ -32,7 +32,7 @@ export async function openedLog(
   const { blocks } = lostFloor === null ? replay(live, floor) : replay(live, lostFloor, floor);
   blocks.cutFrom(cutFrom);
   const { index, term, configuration } = floor ?? { index: 0, term: 0, configuration: null };
-  const told = covered === null ? {} : { covered: { ...covered, report: `${place}: ${covered.report}` } };
+  const told = covered === null ? {} : { covered: { ...covered, report: `${label}: ${covered.report}` } };
   const failed = (cause: unknown): never => {
     throw shard.fail(`a configuration of group ${group} cannot be read`, cause);
   };
@@ -44,13 +44,13 @@ export async function openedLog(
     hardState,
     floor: { index, term, configuration },
     lastIndex,
-    damage: damageOf({ place, unreadable: found.unreadable }, verdict, lost),
+    damage: damageOf({ label, unreadable: found.unreadable }, verdict, lost),
     ...told,
   }).catch(failed);
   const openRecord = { cutFrom, voidFrom };
   return new GroupLog(shard, group, {
     recovered,
-    place,
+    label,
     blocks,
     end,
     nextNumber,
@@ -61,7 +61,7 @@ export async function openedLog(
 }
 
 function damageOf(
-  { place, unreadable }: { readonly place: string; readonly unreadable: string | null },
+  { label, unreadable }: { readonly label: string; readonly unreadable: string | null },
   verdict: OpenVerdict,
   lost: { readonly floor: FloorRecord; readonly configuration: Configuration | null } | null,
 ): LogDamage | null {
@@ -71,7 +71,7 @@ function damageOf(
       ? ''
       : `. Cause: ${unreadable}. The unreadable data will be quarantined in a folder damaged-<number>`;
   const why = lost === null ? '' : `${describeLostSnapshot(lost.floor)}; `;
-  const report = `${place}: ${why}${describeVerdict(verdict)}${cause}`;
+  const report = `${label}: ${why}${describeVerdict(verdict)}${cause}`;
   const known = lost?.configuration ?? null;
   const configuration = known === null ? {} : { configuration: known };
   if (verdict.kind === 'tail-lost') return { holes: [], end: null, report, ...configuration };

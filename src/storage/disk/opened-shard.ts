@@ -18,7 +18,7 @@ export interface OpenedShard {
 }
 
 export interface ShardPlace
-  extends Pick<FileStorageSettings, 'directory' | 'doors' | 'backend' | 'segmentBytes' | 'logAlone'> {
+  extends Pick<FileStorageSettings, 'directory' | 'doors' | 'backend' | 'segmentBytes' | 'logOnly'> {
   readonly seed: number;
   readonly number: number;
   /**
@@ -43,7 +43,7 @@ export async function openShard(place: ShardPlace, marks: MarkFile, host: ShardH
   const scan =
     backend === null
       ? unreadableShard(noFolder(name))
-      : await scanShard(backend, name, { isThorough: place.logAlone === true });
+      : await scanShard(backend, name, { isThorough: place.logOnly === true });
   const lostNumbers = new Map<GroupId, number>();
   const replace = async (): Promise<Backend> => {
     await markLost(lostNumbers, marks);

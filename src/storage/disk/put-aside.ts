@@ -20,7 +20,7 @@ const IDENTITY = 'identity';
  *
  * @param identity - The new identity, with boot number 0.
  */
-export async function putAside(
+export async function quarantineStorage(
   settings: FileStorageSettings,
   identity: IdentityRecord,
   why: string,

@@ -23,13 +23,13 @@ export async function reopenedLog(
   log: GroupLog,
   snapshot: SnapshotMeta | null | undefined,
 ): Promise<GroupLog> {
-  const { group, place, blocks, end, hardState, nextNumber, openRecord } = log;
+  const { group, label, blocks, end, hardState, nextNumber, openRecord } = log;
   const { isFloorOnDisk } = log;
-  const common = { place, blocks, end, nextNumber, openRecord, isFloorOnDisk };
+  const common = { label, blocks, end, nextNumber, openRecord, isFloorOnDisk };
   if (openRecord !== null && openRecord.cutFrom <= end.index) {
     // The log's tail was missing when it was first opened, and nothing has been written since.
     if (log.damaged.size === 0) return new GroupLog(shard, group, { ...common, recovered: log.recovered });
-    throw shard.fail(`${place}: further blocks of an already damaged log cannot be read`, undefined);
+    throw shard.fail(`${label}: further blocks of an already damaged log cannot be read`, undefined);
   }
   for (const block of log.damaged) {
     // Check the block again, because the disk error may have been transient.
@@ -55,7 +55,7 @@ export async function reopenedLog(
   const damage: LogDamage = {
     holes,
     end: { index: end.index, term: end.term },
-    report: `${place}: ${why}${describeHoles(holes, { end, missing: [] })}`,
+    report: `${label}: ${why}${describeHoles(holes, { end, missing: [] })}`,
     ...(known === null ? {} : { configuration: known }),
   };
   const recovered = await recoveredLog(shard, blocks, {
@@ -77,7 +77,7 @@ export async function reopenedLog(
  * starts after the snapshot. Returns null if there are none.
  */
 function coveredOf(
-  { blocks, floor, end, place }: GroupLog,
+  { blocks, floor, end, label }: GroupLog,
   snapshot: SnapshotMeta | null,
 ): CoveredDamage | null {
   const holes = blocks.gaps({ floorIndex: floor.index, lastIndex: end.index }).filter(isHole);
@@ -85,5 +85,5 @@ function coveredOf(
   if (first === undefined || snapshot === null) return null;
   if (first.from > snapshot.index || blocks.termAt(snapshot.index) !== snapshot.term) return null;
   const covered = coveredUpTo(snapshot.index, holes, end);
-  return { ...covered, report: `${place}: ${covered.report}` };
+  return { ...covered, report: `${label}: ${covered.report}` };
 }

@@ -239,10 +239,10 @@ export class Shard implements LogShard, EmptiedShard {
 
   #packAhead(): void {
     const queue = this.#queue;
-    for (let place = 0; place < PACKED_AHEAD && place < queue.length; place += 1) {
-      const batch = queue[place];
+    for (let position = 0; position < PACKED_AHEAD && position < queue.length; position += 1) {
+      const batch = queue[position];
       if (!(batch instanceof Batch)) continue;
-      const isJoined = place === queue.length - 1 && !batch.isFull;
+      const isJoined = position === queue.length - 1 && !batch.isFull;
       if (!isJoined) batch.pack(this.#compression);
     }
   }
@@ -320,7 +320,7 @@ export class Shard implements LogShard, EmptiedShard {
   async #whatIsKnownOf(log: GroupLog): Promise<RecoveredLog> {
     const { hardState, floor, end } = log;
     const holes = log.holes();
-    const report = `${log.place}: ${describeHoles(holes, { end, missing: [] })}`;
+    const report = `${log.label}: ${describeHoles(holes, { end, missing: [] })}`;
     const damage = holes.length === 0 ? null : { holes, end: { index: end.index, term: end.term }, report };
     const lastIndex = lastBefore(holes, end);
     try {

@@ -104,7 +104,7 @@ export async function withCopy<T>(
     await copyFolder(doors.disk, { from: directory, to: scratch }, { without: NOT_COPIED, signal });
     const { id, backend, shards } = identity;
     const place = { directory: scratch, backend, shards, segmentBytes: SEGMENT_BYTES, doors } as const;
-    const settings = { ...place, codec: 'none', scrub: noScrub, reserveBytes: 0, logAlone: true } as const;
+    const settings = { ...place, codec: 'none', scrub: noScrub, reserveBytes: 0, logOnly: true } as const;
     // Open it as shared, so that damage to another group's log does not matter.
     const instance = await openDirectory(settings, { id, isShared: true });
     try {
