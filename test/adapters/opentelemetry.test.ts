@@ -113,7 +113,10 @@ describe('OpenTelemetry metrics', () => {
       });
       const found = points.get(name);
       // A metric without samples is not exported.
-      if (expected.length === 0) continue;
+      if (expected.length === 0) {
+        expect(found?.dataPoints ?? [], name).toEqual([]);
+        continue;
+      }
       expect(found?.descriptor.description, name).toBe(help);
       expect(found !== undefined && 'isMonotonic' in found && found.isMonotonic, name).toBe(
         kind === 'counter' && name.endsWith('_total'),
@@ -163,6 +166,10 @@ describe('OpenTelemetry metrics', () => {
     const all = namesOf(produced).flatMap((name) => (isHistogram(name) ? parts(name) : [name]));
     expect(all.length).toBeGreaterThan(50);
     expect(expected).toEqual(expect.arrayContaining(all));
+    const alwaysPresent = Object.entries(metricCatalogue)
+      .filter(([, definition]) => !('sometimes' in definition || 'labels' in definition))
+      .map(([name]) => name);
+    expect(namesOf(produced)).toEqual(expect.arrayContaining(alwaysPresent));
   });
 
   it('include real histograms when collected through metricProducer', async () => {

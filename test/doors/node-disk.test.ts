@@ -82,11 +82,13 @@ describe('nodeDisk', () => {
     await expect(disk.list(at('none'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('renames a directory onto an empty one but not a non-empty one, and removes only empty directories', async () => {
+  it('renames a directory only to a new name or onto an empty directory, and removes only empty directories', async () => {
     await disk.makeDirectory(at('a', 'b'));
     await writeFile(at('a', 'b', 'f'), 'content');
     await disk.makeDirectory(at('empty'));
-    await disk.rename(at('a'), at('empty'));
+    await disk.rename(at('a'), at('new'));
+    expect(await readFile(at('new', 'b', 'f'), 'utf8')).toBe('content');
+    await disk.rename(at('new'), at('empty'));
     expect(await readFile(at('empty', 'b', 'f'), 'utf8')).toBe('content');
     await disk.makeDirectory(at('a'));
     await expect(disk.rename(at('a'), at('empty'))).rejects.toMatchObject({ code: 'ENOTEMPTY' });

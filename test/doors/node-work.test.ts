@@ -50,7 +50,9 @@ describe.each(formats)('the %s compressor', (_, { compress, decompress }) => {
     for (let length = 0; length < compressed.length; length += 1) {
       await givesNothingElse(compressed.subarray(0, length), `${length} bytes`);
     }
-    await expect(decompress(Buffer.from('neither of them'), 100)).rejects.toThrow();
+    await expect(decompress(Buffer.from('neither of them'), 100)).rejects.toMatchObject({
+      code: expect.stringMatching(/^(Z_DATA_ERROR|ZSTD_error_prefix_unknown)$/),
+    });
   });
 });
 
