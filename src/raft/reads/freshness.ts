@@ -28,8 +28,8 @@ import { type FreshAsOf, noFreshness } from './state.ts';
  * is known.
  */
 export function stalenessMs(state: RaftState): number | null {
-  // Nothing can be committed without a sole voter, so its commit index is current without a heartbeat round.
-  // It may not send any.
+  // Nothing can be committed without a sole voter, so its commit index is always current and needs no
+  // heartbeat round as proof. A leader without peers sends no periodic heartbeats.
   const { role, commitIndex, termStartIndex, now } = state;
   if (role === 'leader' && commitIndex >= termStartIndex && decidesAlone(state)) {
     noteFreshness(state, { at: now, index: commitIndex });
