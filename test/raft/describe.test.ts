@@ -153,7 +153,7 @@ describe('one-line descriptions', () => {
           reason: 'as asked',
         },
       },
-      'hands over to n2: as asked',
+      'transferring leadership to n2: as asked',
     ],
     [
       {
@@ -165,11 +165,11 @@ describe('one-line descriptions', () => {
           outcome: 'timed-out',
         },
       },
-      'handing over to n2 ended: timed-out',
+      'leadership transfer to n2 ended: timed-out',
     ],
     [
       { kind: 'event', event: { kind: 'no-transfer-target', stalled: 'storage' } },
-      'its storage stands still, and nobody is fit to take over',
+      'its storage stands still, and no voter can take over',
     ],
     [
       { kind: 'event', event: { kind: 'leader-changed', term: 4, leader: null } },

@@ -223,7 +223,7 @@ describe('log replication (paper 5.3)', () => {
         leaderCommit: 0,
       });
     expect(conflict).toThrow(InvariantViolation);
-    expect(conflict).toThrow('has another entry at 3, though the log is committed here up to 3');
+    expect(conflict).toThrow('has a conflicting entry at 3, but the local log is committed up to 3');
   });
 
   test('a follower throws if a leader replaces an entry that it sent in the same term', () => {
@@ -238,7 +238,7 @@ describe('log replication (paper 5.3)', () => {
         leaderCommit: 0,
       });
     send(2)();
-    expect(send(3)).toThrow('a leader only appends');
+    expect(send(3)).toThrow('a leader may only append');
   });
 });
 

@@ -53,7 +53,7 @@ describe('taking snapshots (paper 7)', () => {
     expect(cluster.core('n2').state.log.lastIndex).toBe(commitIndex + 1);
     const meta = { ...cluster.snapshotOf('n2', commitIndex).meta, index: commitIndex + 1 };
     expect(() => cluster.core('n2').snapshotTaken(cluster.now, meta, meta.index + 1)).toThrow(
-      `a snapshot of entry ${commitIndex + 1}, committed is only ${commitIndex}`,
+      `the snapshot covers entry ${commitIndex + 1}, but the commit index is only ${commitIndex}`,
     );
   });
 

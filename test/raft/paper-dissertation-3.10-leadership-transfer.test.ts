@@ -208,7 +208,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(remove()).toMatchObject({
       accepted: false,
       reason: 'change-in-progress',
-      why: expect.stringContaining('handed over'),
+      why: expect.stringContaining('a leadership transfer is in progress'),
     });
     expect(cluster.core('a').state.log.lastIndex).toBe(2);
     cluster.run(cluster.options.electionTimeoutMaxMs);

@@ -44,7 +44,7 @@ describe('system integration (dissertation 4.4)', () => {
     expect(n1.core.proposeMembership(0, { remove: ['n2'] }, null)).toEqual({
       accepted: false,
       reason: 'not-leader',
-      why: 'only the leader changes the membership',
+      why: 'only the leader can change the membership',
     });
     expect(n1.state.log.lastIndex).toBe(1);
   });

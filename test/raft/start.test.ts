@@ -44,18 +44,21 @@ describe("the core's options", () => {
   });
 
   test.each<[Partial<RaftOptions>, string[]]>([
-    [{ electionTimeoutMaxMs: 500 }, ['electionTimeoutMaxMs (500) must be above electionTimeoutMinMs (500)']],
+    [
+      { electionTimeoutMaxMs: 500 },
+      ['electionTimeoutMaxMs (500) must be greater than electionTimeoutMinMs (500)'],
+    ],
     [
       { heartbeatIntervalMs: 251 },
       ['heartbeatIntervalMs (251) must be at most half of electionTimeoutMinMs (500)'],
     ],
-    [{ inflightMessagesMax: 0 }, ['inflightMessagesMax must be a whole number, at least 1; it is 0']],
-    [{ applyEntriesMax: 1.5 }, ['applyEntriesMax must be a whole number, at least 1; it is 1.5']],
+    [{ inflightMessagesMax: 0 }, ['inflightMessagesMax must be an integer of at least 1; it is 0']],
+    [{ applyEntriesMax: 1.5 }, ['applyEntriesMax must be an integer of at least 1; it is 1.5']],
     [
       { heartbeatIntervalMs: Number.NaN, electionTimeoutMaxMs: 400 },
       [
-        'heartbeatIntervalMs must be a whole number, at least 1; it is NaN',
-        'electionTimeoutMaxMs (400) must be above electionTimeoutMinMs (500)',
+        'heartbeatIntervalMs must be an integer of at least 1; it is NaN',
+        'electionTimeoutMaxMs (400) must be greater than electionTimeoutMinMs (500)',
       ],
     ],
   ])('%j are refused, with all problems reported at once', (change, mistakes) => {
@@ -72,9 +75,9 @@ describe('validation of the recovered state', () => {
     [
       'a log that ends below its floor',
       { floor: { index: 5, term: 1, configuration: voters } },
-      'it ends at 0, below its floor 5',
+      'it ends at 0, below its compaction point 5',
     ],
-    ['entries without terms', { lastIndex: 3 }, 'no terms for its entries up to 3'],
+    ['entries without terms', { lastIndex: 3 }, 'it has entries up to 3 but no terms for them'],
     [
       'a first term run that starts too late',
       { lastIndex: 3, runs: [{ term: 1, firstIndex: 2 }] },
@@ -100,17 +103,17 @@ describe('validation of the recovered state', () => {
           { term: 2, firstIndex: 3 },
         ],
       },
-      'beyond the end 1',
+      'beyond the last index 1',
     ],
     [
       'an entry whose term is above the saved term',
       { lastIndex: 1, runs: [{ term: 1, firstIndex: 1 }] },
-      'an entry of term 1, but the saved term is 0',
+      'an entry of term 1, but the stored term is 0',
     ],
     [
       'a configuration beyond the end of the log',
       { configurations: [configurationEntry(voters)] },
-      'a configuration at 1, after 0 in a log that ends at 0',
+      'the configuration at 1 is not after 0 and within the log, which ends at 0',
     ],
   ])('refuses %s', (_what, recovered, message) => {
     expect(startWith(recovered)).toThrow(InvariantViolation);
@@ -214,7 +217,7 @@ describe('starting with a snapshot and a log left by a crash', () => {
   });
 
   test('the core throws if the state machine was not restored from the snapshot', () => {
-    expect(() => open(heldLog, snapshotAt7, 6)).toThrow('was not restored from the snapshot of 7');
+    expect(() => open(heldLog, snapshotAt7, 6)).toThrow('was not restored from the snapshot at 7');
     expect(() => open(heldLog, snapshotAt7, 7)).not.toThrow();
   });
 
@@ -284,7 +287,7 @@ describe('an AppendEntries that overlaps the floor (compaction point)', () => {
 
   test('throws if it has a different term at the floor', () => {
     expect(() => hear(floored(), 7, [3])).toThrow(
-      'has another entry at 7, though the log is committed here up to 7',
+      'has a conflicting entry at 7, but the local log is committed up to 7',
     );
   });
 });
@@ -371,12 +374,14 @@ describe('bootstrap', () => {
       (n1: Single, configuration = voters, id = clusterId) =>
       () =>
         n1.core.bootstrap(0, id, configuration);
-    expect(bootstrap(new Single())).toThrow('bootstrap of a replica that is not empty: term 1, last index 1');
+    expect(bootstrap(new Single())).toThrow(
+      'cannot bootstrap a replica that is not empty: term 1, last index 1',
+    );
     expect(bootstrap(new Single({ entries: [], hardState: { term: 3, votedFor: null } }))).toThrow(
       'not empty: term 3',
     );
     expect(bootstrap(new Single({ entries: [] }), votersOf('n2', 'n3'))).toThrow(
-      'n1 (n1-incarnation) is no voter',
+      'n1 (n1-incarnation) is not a voter',
     );
     expect(bootstrap(new Single({ entries: [] }), voters, 'another')).toThrow(
       'n1 belongs to cluster c0ffee00c0ffee00, not another',

@@ -64,7 +64,7 @@ describe('deadlines', () => {
   });
 
   test('a time that is NaN makes the core throw', () => {
-    expect(() => new Single().core.tick(Number.NaN)).toThrow('the clock gave NaN');
+    expect(() => new Single().core.tick(Number.NaN)).toThrow('the clock returned NaN');
   });
 });
 

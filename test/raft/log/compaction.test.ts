@@ -178,7 +178,7 @@ describe('the configuration at the floor (compaction point)', () => {
   test('causes a snapshot with a different configuration to be rejected', () => {
     const n1 = changing();
     expect(() => n1.core.snapshotTaken(0, snapshot(5, 1, { configuration: third }), 1)).toThrow(
-      'a snapshot of 5/1 with configuration 6.1, but the log holds 5/1 with configuration 3.1',
+      'the snapshot is at 5/1 with configuration 6.1, but the log holds 5/1 with configuration 3.1',
     );
   });
 });

@@ -74,9 +74,13 @@ describe('the entry payload codec', () => {
 
   const good = '{"id":"1.1","voters":[],"outgoing":[],"learners":[],"retired":[]}';
   it.each([
-    ['invalid JSON', '{', /not JSON/],
+    ['invalid JSON', '{', /not valid UTF-8 JSON/],
     ['JSON that is not an object', '[]', /not an object/],
-    ['an unknown key', `{"clusterId":"0123456789abcdef","configuration":${good},"more":1}`, /unknown more/],
+    [
+      'an unknown key',
+      `{"clusterId":"0123456789abcdef","configuration":${good},"more":1}`,
+      /unknown keys: more/,
+    ],
     ['no cluster id', `{"configuration":${good}}`, /clusterId is missing/],
     ['an invalid cluster id', `{"clusterId":"xyz","configuration":${good}}`, /clusterId is "xyz"/],
     [

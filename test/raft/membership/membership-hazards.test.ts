@@ -333,7 +333,7 @@ test('a change is refused if it would have to wait for a wiped member', () => {
   expect(cluster.change('a', { promote: ['d'] })).toMatchObject({
     accepted: false,
     reason: 'change-in-progress',
-    why: 'd lost its disk, and asks to be let in again; that comes first',
+    why: 'd lost its data and is asking to rejoin; it must be readmitted first',
   });
 });
 

@@ -266,7 +266,7 @@ const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> =
 describe("ReadOracle and the core's invariant checks", () => {
   test.each(Object.keys(stories) as PlantedBug[])('detect the bug where %s', (bug) => {
     expect(() => stories[bug](bug)).toThrow(
-      /was committed before|is committed|misses|has another entry|what is proven is applied/,
+      /was committed before|has a conflicting entry|the index of the usable freshness proof is applied/,
     );
   });
 
