@@ -1,10 +1,11 @@
 /**
- * Clusters under faults, in simulated time: for state machines, storages and scenarios of one's own.
+ * Fault injection for Raft clusters in simulated time. Use it to test your own state machines, storage
+ * implementations and scenarios.
  *
  * @module kontiki/lab
  */
 
-/** The instance of fast-check that `underFaults` takes arbitraries of. */
+/** The copy of fast-check that `underFaults` uses. Build the arbitraries for its options with this export. */
 export { default as fc } from 'fast-check';
 export {
   type Certification,

@@ -1,10 +1,12 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * Thousands of short runs spend their time on code that is interpreted at first, and then compiled for speed, each function with all
- * that it calls. So all of it is compiled plainly at once and stays so, and for speed later, taking in less. What threads
- * allocate is collected more rarely, since next to nothing of it outlives its run, and by the thread itself: there is too little for
- * several. Releases of Node name some of it differently.
+ * V8 tuning for processes that do thousands of short runs. By default, such a process spends much of its time
+ * in interpreted code and in optimizing functions together with everything that they inline. The flags below
+ * compile all code with the baseline compiler immediately, keep its bytecode, and make optimization happen
+ * later and inline less. They also make minor GCs rarer, because almost no object outlives its run, and
+ * single-threaded, because there is too little work to parallelize. Some flag names differ between Node
+ * releases.
  */
 const isOldEngine = Number(process.versions.node.split('.')[0]) < 22;
 export const engineFlags: readonly string[] = [
@@ -16,7 +18,10 @@ export const engineFlags: readonly string[] = [
   ...(isOldEngine ? ['--interrupt-budget=200000'] : []),
 ];
 
-/** Of this process, from here on: for threads that it begins. */
+/**
+ * Applies the V8 flags for short runs to this process. They also affect worker threads that are started
+ * afterwards.
+ */
 export function expectShortRuns(): void {
   for (const flag of engineFlags) setFlagsFromString(flag);
 }

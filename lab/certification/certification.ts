@@ -1,69 +1,87 @@
 import type { DamageKind } from './damage.ts';
 import type { Verdict } from './judge.ts';
 
-/** What certifying a storage came to. */
+/** The result of certifying a storage. */
 export interface Certification {
-  /** Each starts with a new storage and grows step by step. */
+  /** The number of workloads run. Each starts with a new storage, and they get longer step by step. */
   readonly workloads: number;
-  /** Different ones opened: some states are the same disk at another moment. */
+  /**
+   * The number of distinct disk images opened. It can be lower than the number of states, because different
+   * crash points can leave the same image.
+   */
   readonly disks: number;
   readonly crashes: CrashCounts;
   readonly damages: DamageCounts;
-  /** null: all that was tried was judged right. */
+  /** The first failure found, or null if the storage passed in every state tried. */
   readonly failure: CertificationFailure | null;
 }
 
 export interface CrashCounts {
-  /** Each as a power cut may leave the disk at some moment. All of them must be clean. */
+  /**
+   * The number of crash states tried. Each is a disk as power loss could leave it, and the storage must
+   * recover from it without reporting damage.
+   */
   readonly states: number;
-  /** Places in journals at which the power was cut. */
+  /**
+   * The number of crash points: positions in the journal of disk operations at which power loss was
+   * simulated.
+   */
   readonly moments: number;
-  /** Those of which every state was tried; of the others a sample. */
+  /**
+   * The number of crash points at which every possible state was tried. At the others, the states were
+   * sampled.
+   */
   readonly completeMoments: number;
 }
 
 export interface DamageCounts {
   readonly states: number;
-  /** Of these, damage that opening did not see, but reading did, and the next opening after it. */
+  /**
+   * The number of damaged states in which the damage went undetected on open, but was detected by a read and
+   * reported on the next open.
+   */
   readonly foundByReading: number;
-  /** By kind of damage, what the storage said of it. */
+  /** For each kind of damage, how often each verdict occurred. */
   readonly verdicts: Readonly<Partial<Record<DamageKind, Readonly<Partial<Record<Verdict, number>>>>>>;
   /**
-   * By file, how often damage in it was told though the storage is whole when all of it is gone. Safe, since what was
-   * changed may have been newer than anything else tells; but it takes a replica out of service for nothing.
+   * For each file that the storage can do without entirely, how often it nevertheless reported damage in that
+   * file. This is safe, because the damaged data may have been newer than anything else on disk, but it takes
+   * a replica out of service unnecessarily.
    */
   readonly inVain: Readonly<Record<string, number>>;
 }
 
 export interface CertificationFailure {
-  /** The steps that show it, as few as were found. */
+  /** The steps of the shortest workload found that triggers the failure. */
   readonly workload: string;
-  /** What befell the disk, and when. */
+  /** A description of the injected fault and of when it happened. */
   readonly struck: string;
-  /** What the disk was told last before, one a line. */
+  /** The last disk operations before the fault, one per element. */
   readonly journal: readonly string[];
   readonly expected: string;
   readonly found: string;
 }
 
-/** For people, several lines, without a newline at the end. */
+/** Formats a certification result as human-readable lines, without a trailing newline. */
 export function formatCertification({ workloads, disks, crashes, damages, failure }: Certification): string {
   const { states, moments, completeMoments } = crashes;
   const lines = [
-    `${workloads} workloads, ${disks} different disks`,
-    `${states} crash states at ${moments} moments, every one there is at ${completeMoments} of them`,
-    `${damages.states} damaged states, ${damages.foundByReading} of which opened at first, and told when they were read`,
+    `${workloads} workloads, ${disks} distinct disk images`,
+    `${states} crash states at ${moments} crash points, ${completeMoments} of which were covered exhaustively`,
+    `${damages.states} damaged states, in ${damages.foundByReading} of which the damage was detected only on read`,
     ...Object.entries(damages.verdicts).map(([kind, verdicts]) => {
       const counts = Object.entries(verdicts).map(([verdict, count]) => `${count} ${verdict}`);
       return `  ${kind}: ${counts.join(', ')}`;
     }),
-    ...Object.entries(damages.inVain).map(([path, count]) => `  in vain, in ${path}: ${count}`),
+    ...Object.entries(damages.inVain).map(
+      ([path, count]) => `  unnecessary damage reports for ${path}: ${count}`,
+    ),
   ];
-  if (failure === null) return ['every state was judged right', ...lines].join('\n');
+  if (failure === null) return ['the storage passed in every state', ...lines].join('\n');
   return [
     'FAILED',
     `workload: ${failure.workload}`,
-    `struck:   ${failure.struck}`,
+    `fault:    ${failure.struck}`,
     ...failure.journal.map((record, place) => `${place === 0 ? 'journal:' : '        '}  ${record}`),
     `expected: ${failure.expected}`,
     `found:    ${failure.found}`,

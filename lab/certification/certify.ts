@@ -11,44 +11,51 @@ import { describeWorkload, isUseful, type Step, steps, type Workload } from './w
 import { asWrong, type Wrong } from './wrong.ts';
 
 export interface CertifyOptions {
-  /** The same gives the same states. Default 1. */
+  /** The random seed. The same seed produces the same states. Default: 1. */
   readonly seed?: number | undefined;
-  /** About how many states of power cuts are tried. Default 5000. */
+  /** The approximate number of power-loss states to try. Default: 5000. */
   readonly crashStates?: number | undefined;
-  /** About how many states with one damage are tried. Default 5000. */
+  /** The approximate number of damaged states to try, each with a single corruption. Default: 5000. */
   readonly damagedStates?: number | undefined;
 }
 
 interface Settings extends Required<{ [Name in keyof CertifyOptions]: number }> {
-  /** What each workload begins with; only states after the last of these steps has begun are tried. */
+  /**
+   * The steps that every workload begins with. Crash states are tried only from the start of the last of
+   * these steps.
+   */
   readonly after: Workload;
 }
 
-/** At one moment; beyond it, a sample. */
+/** The maximum number of states to try at one crash point. If there are more, they are sampled. */
 const STATES_OF_A_MOMENT = 48;
-/** Of one stopped storage while workloads grow, and at the end of a long one. */
+/** The maximum number of bit flips to try per stopped storage, for short and for long workloads. */
 const FLIPS_OF_SHORT = 100;
 const FLIPS_OF_LONG = 400;
 const LONG_STEPS = 8;
 const JOURNAL_LINES = 6;
 
 /**
- * Opens a storage in states that a power cut, or one damage, may leave of its disk, and judges what it makes of
- * them: after a power cut, all that was acknowledged and nothing invented, without a word of damage; after a damage
- * the same, or a refusal or recovering state that says so. What it enumerates, and what it does not, is in
- * docs/certification.md.
+ * Tests a storage implementation by opening it on disk states that power loss or a single corruption could
+ * leave. After power loss, the storage must recover everything that it acknowledged, invent nothing, and
+ * report no damage. After a corruption, it must either do the same, or refuse to open or report the damage.
+ * See docs/certification.md for which states are enumerated and which are not.
  *
- * Workloads come by growing length, so the first that fails is as short as any; half of the states are kept for
- * long ones, drawn by the seed.
+ * Workloads are tried in order of increasing length, so the first one that fails is minimal. Half of the
+ * states are reserved for long workloads, which are generated randomly from the seed.
  *
- * @param factory - makes the storage under certification, which reaches the disk (and databases, clock, chance)
- *   by these doors alone. It is called for each process that opens the storage.
+ * @param factory - Creates the storage under test. The storage must access the disk, databases, clock and
+ *   randomness only through the platform interfaces passed to the factory. The factory is called once for
+ *   each simulated process that opens the storage.
  */
 export function certify(factory: StorageFactory, options: CertifyOptions = {}): Promise<Certification> {
   return certifyAfter([], factory, options);
 }
 
-/** Goes on from where these steps lead, which workloads of a bearable length would hardly come to. */
+/**
+ * Like `certify`, but starts every workload with the steps in `after`. Use it to reach states that workloads
+ * of a practical length would rarely reach.
+ */
 export function certifyAfter(
   after: Workload,
   factory: StorageFactory,
@@ -62,7 +69,7 @@ export function certifyAfter(
   }).run();
 }
 
-/** The first failure, thrown through the search. */
+/** Thrown to abort the certification at the first failure. */
 class Failed extends Error {
   readonly failure: CertificationFailure;
   constructor(failure: CertificationFailure) {
@@ -146,7 +153,7 @@ class Certifier {
     const { seed } = this.#options;
     const recording = await record(this.#factory, workload, { seed, statesMax: STATES_OF_A_MOMENT });
     if (recording.failure === null) return recording;
-    throw failed(recording, 'nothing: it is closed, killed and opened again', recording.failure);
+    throw failed(recording, 'none; the storage was only closed, killed and reopened', recording.failure);
   }
 
   async #crash(recording: Recording): Promise<void> {
@@ -159,7 +166,7 @@ class Certifier {
           judgeCrash(await this.#onlooker.look(state.image), expectation);
         } catch (error) {
           const of = recording.journal.length;
-          const struck = `a power cut after record ${position} of ${of} leaves: ${state.describe()}`;
+          const struck = `power loss after record ${position} of ${of} leaves: ${state.describe()}`;
           throw failed(recording, struck, asWrong(error), position);
         }
       }
@@ -181,7 +188,10 @@ class Certifier {
     }
   }
 
-  /** Files without which the storage is whole: to tell of damage in these is of no use, though safe. */
+  /**
+   * Returns the files that can be deleted without the storage losing anything. Reporting damage in such a
+   * file is safe but unnecessary.
+   */
   async #dispensable(recording: Recording, how: 'closed' | 'killed'): Promise<ReadonlySet<string>> {
     const dispensable = new Set<string>();
     for (const damage of missingFiles(recording[how].image)) {
@@ -208,7 +218,7 @@ class Certifier {
       this.#verdicts[kind] = { ...verdicts, [verdict]: (verdicts[verdict] ?? 0) + 1 };
       return verdict;
     } catch (error) {
-      throw failed(recording, `${what}, after it was ${how}`, asWrong(error));
+      throw failed(recording, `${what}, after the storage was ${how}`, asWrong(error));
     }
   }
 }
@@ -226,7 +236,7 @@ function failed(
   return new Failed({ workload: describeWorkload(workload), struck, journal: lines, expected, found });
 }
 
-/** All workloads that go on after these steps, the short ones first. */
+/** Yields every workload that starts with the steps in `after`, shortest first. */
 function* byLength(after: Workload): Generator<Workload> {
   let ofLength: Workload[] = [after];
   while (true) {

@@ -5,12 +5,12 @@ import type { WriteRequest } from '../../src/storage/contract.ts';
 import type { ExpectedSnapshot } from './expectation.ts';
 import { type LogState, lastIndexOf, termAt } from './log-state.ts';
 
-/** Two shards out of two hold one each. */
+/** The Raft groups that workloads use. With two shards, each shard holds one of them. */
 export const groups = ['orders', 'users'] as const;
 export const cluster = '00000000000000aa';
 const voter = { id: 'n2', incarnation: '0123456789abcdef' };
 const SHORT_BYTES = 24;
-/** Over three sectors. */
+/** The payload size of a long entry, chosen to span three sectors. */
 const LONG_BYTES = 1100;
 
 type Request = Omit<WriteRequest, 'writeId'>;
@@ -28,7 +28,10 @@ export function voteIn(log: LogState): Request {
   return { hardState: { term: log.hardState.term + 1, votedFor: voter }, entries: [] };
 }
 
-/** As a follower does whose last entry is not the new leader's. */
+/**
+ * Builds the write of a follower whose last entry conflicts with a new leader's: it replaces that entry with
+ * one from a higher term.
+ */
 export function replaceLastOf(log: LogState, group: GroupId): Request {
   const term = log.hardState.term + 1;
   const last = lastIndexOf(log);
@@ -40,18 +43,23 @@ export function replaceLastOf(log: LogState, group: GroupId): Request {
   };
 }
 
-/** Of the whole log. */
+/** Builds a snapshot that covers the entire log. */
 export function snapshotOf(log: LogState, group: GroupId): ExpectedSnapshot {
   const index = lastIndexOf(log);
   return snapshotAt(group, index, termAt(log, index) ?? log.floor.term);
 }
 
-/** As a leader sends it to a follower that lags far behind. */
+/**
+ * Builds a snapshot beyond the end of the log, like one that a leader sends to a follower that is far behind.
+ */
 export function snapshotBeyond(log: LogState, group: GroupId): ExpectedSnapshot {
   return snapshotAt(group, lastIndexOf(log) + 3, Math.max(1, log.hardState.term));
 }
 
-/** A floor that keeps the last entry where there are two, so that the log goes on across it. */
+/**
+ * Builds a write that raises the floor (compaction point). If the log has at least two entries the last one
+ * is kept, so that entries remain above the floor.
+ */
 export function floorBelow(log: LogState): Request {
   const last = lastIndexOf(log);
   const index = log.entries.length > 1 ? last - 1 : last;
@@ -86,7 +94,7 @@ function command(
 ): Entry {
   const payload = Buffer.alloc(long ? LONG_BYTES : SHORT_BYTES, '.');
   payload.write(`${group} ${index} of ${term}`);
-  // So that its last sector is not the one before over again.
+  // Mark the end, so that the payload's last sector differs from the previous sector.
   payload.write('end', payload.length - 3);
   return { kind: 'command', index, term, payload };
 }

@@ -7,32 +7,36 @@ import { outcomesOf } from './torn-write.ts';
 
 export interface CrashState {
   readonly image: Image;
-  /** What became of each thing that was not synced. */
+  /** Describes what happened to each unsynced change in this state. */
   describe(): string;
 }
 
 export interface CrashStates {
   readonly states: readonly CrashState[];
-  /** Every one there is; else a sample. */
+  /** True if `states` lists every possible state, false if it is a sample. */
   readonly complete: boolean;
 }
 
-/** Up to so many unsynced changes of names in one folder, every subset of them may have happened. */
+/** If a folder has at most this many unsynced directory changes, every subset of them is tried. */
 const EVERY_SUBSET_UP_TO = 4;
-/** Of one file at one moment. */
+/** The maximum number of different contents to try for one file at one crash point. */
 const CONTENTS_MAX = 48;
 
-/** One thing that a power cut decides, apart from all others. The first choice keeps nothing, the last all. */
+/**
+ * One independent choice of what survives a power loss. The first choice keeps no unsynced change, and the
+ * last keeps all of them.
+ */
 interface Decision {
   readonly choices: number;
   describe(choice: number): string;
 }
 
 /**
- * What a power cut may leave of a medium at this moment. All that was synced is there. Of each file any of its
- * unsynced writes is there, wholly or torn; of each folder any subset of its changes of names, since file systems
- * reorder them; of each database a prefix of its unsynced batches. When that makes more than `statesMax`, a
- * sample is taken: nothing kept, all kept, each thing alone lost or kept, and what chance adds.
+ * Enumerates the disk states that a power loss could leave now. All synced data survives. In each file, any
+ * subset of the unsynced writes may survive, complete or torn. In each folder, any subset of the unsynced
+ * directory changes may survive, because file systems reorder them. In each database, a prefix of the
+ * unsynced batches survives. If there are more than `statesMax` states, a sample is returned: nothing kept,
+ * everything kept, each single item lost or kept, and then random combinations.
  */
 export function crashStates(medium: Medium, random: SimulatedRandom, statesMax: number): CrashStates {
   const files = [...medium.unsyncedFiles].map((file) => new FileDecision(file, random));
@@ -72,7 +76,9 @@ export function crashStates(medium: Medium, random: SimulatedRandom, statesMax: 
   return { states, complete: vectors.length === productOf(decisions) };
 }
 
-/** Every vector of choices, or a sample of them, each once. */
+/**
+ * Returns every combination of choices, or a sample without duplicates if there are more than `statesMax`.
+ */
 function choicesOf(
   decisions: readonly Decision[],
   random: SimulatedRandom,
@@ -114,7 +120,10 @@ function describe(decisions: readonly Decision[], vector: readonly number[]): st
 class FileDecision implements Decision {
   readonly file: MediumFile;
   readonly contents: readonly Uint8Array[];
-  /** As of this moment: the file goes on. */
+  /**
+   * The file's durable and cached bytes at the crash point. They are captured here because the file continues
+   * to change.
+   */
   readonly #durable: Uint8Array;
   readonly #cached: Uint8Array;
 
@@ -127,7 +136,7 @@ class FileDecision implements Decision {
       contents = distinct(contents.flatMap((bytes) => outcomesOf(bytes, change)));
       contents = sample(contents, file.cached, random);
     }
-    // All kept comes last, and only once.
+    // The content with all writes kept must come last, and only once.
     this.contents = [...contents.filter((bytes) => !isSame(bytes, file.cached)), file.cached];
   }
 
@@ -201,7 +210,10 @@ function nameDecisions({ unsyncedNames }: Medium): NameDecision[] {
   return [...byFolder.values()].map((changes) => new NameDecision(changes));
 }
 
-/** The empty one first, the whole last; of many places, the prefixes and those that lack one. */
+/**
+ * Returns subsets of the positions 0 to `count - 1`, starting with the empty set and ending with the full
+ * set. For a large count, only the prefixes and the subsets that lack one position are returned.
+ */
 function subsetsOf(count: number): number[][] {
   const places = Array.from({ length: count }, (_, place) => place);
   if (count <= EVERY_SUBSET_UP_TO) {
@@ -238,5 +250,5 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
 function differences(bytes: Uint8Array, whole: Uint8Array): string {
   const places = [...whole.keys()].filter((at) => bytes[at] !== whole[at]);
   const [first, last] = [places[0], places.at(-1)];
-  return first === undefined ? 'nothing differs' : `those from ${first} to ${last} differ`;
+  return first === undefined ? 'nothing differs' : `bytes ${first} to ${last} differ`;
 }

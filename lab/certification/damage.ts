@@ -12,12 +12,12 @@ export type DamageKind =
   | 'an empty database'
   | 'a corrupt database';
 
-/** One place of a stopped storage, changed. */
+/** A single corruption applied to the disk image of a stopped storage. */
 export interface Damage {
   readonly kind: DamageKind;
-  /** The file, or the folder of the database. */
+  /** The path of the damaged file, or of the damaged database's folder. */
   readonly path: string;
   readonly image: Image;
-  /** The kind, and where. */
+  /** A description of the kind of damage and its location. */
   readonly what: string;
 }

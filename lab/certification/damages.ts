@@ -5,13 +5,20 @@ import type { DatabaseImage, Image } from './image.ts';
 import { changed, written } from './medium-file.ts';
 import { SECTOR_BYTES } from './torn-write.ts';
 
-/** A file up to this long has every bit flipped; up to the next, one of each byte. */
+/**
+ * In files up to this size, every bit is flipped in turn. Up to `EVERY_BYTE_UP_TO`, one bit of each byte is.
+ */
 const EVERY_BIT_UP_TO = 1024;
 const EVERY_BYTE_UP_TO = 16 * 1024;
-/** Of a longer one, so many places. */
+/**
+ * The number of random offsets to flip, besides the non-zero bytes, in a file larger than `EVERY_BYTE_UP_TO`.
+ */
 const PLACES = 512;
 
-/** Every file gone: what a storage does without entirely, damage in it must not stop. */
+/**
+ * Returns one damage per file, in which that file is deleted. If a storage works without a file, damage in
+ * that file should not stop it either.
+ */
 export function missingFiles(image: Image): Damage[] {
   return [...image.files.keys()].map((path) => ({
     kind: 'missing file',
@@ -21,7 +28,10 @@ export function missingFiles(image: Image): Damage[] {
   }));
 }
 
-/** Everything that strikes more than one byte: few, and the telling ones. */
+/**
+ * Returns the damages other than bit flips in files: zeroed and truncated files, and database corruptions.
+ * There are few of them, and they are the most revealing.
+ */
 export function largeDamages(image: Image, random: SimulatedRandom): Damage[] {
   const files = [...image.files].flatMap(([path, bytes]) => [
     ...zeroed(image, path, bytes),
@@ -33,14 +43,14 @@ export function largeDamages(image: Image, random: SimulatedRandom): Damage[] {
         kind,
         path,
         image: withDatabase(image, path, damaged),
-        what: `in database ${path} ${what}`,
+        what: `in database ${path}, ${what}`,
       }),
     ),
   );
   return [...files, ...databases];
 }
 
-/** Flipped bits, by place: the image is made when it is wanted. */
+/** Returns one function per bit flip. Each builds its damaged image only when it is called. */
 export function flips(image: Image, random: SimulatedRandom): (() => Damage)[] {
   return [...image.files].flatMap(([path, bytes]) =>
     bitsOf(bytes, random).map(({ at, bit }) => () => ({
@@ -58,7 +68,7 @@ function bitsOf(bytes: Uint8Array, random: SimulatedRandom): { readonly at: numb
   }
   const places = new Set<number>();
   const isLong = bytes.length > EVERY_BYTE_UP_TO;
-  // Of a long one, what was written matters more than the room between.
+  // In a large file, concentrate on the written (non-zero) bytes rather than on the unused space.
   for (const [at, byte] of bytes.entries()) if (byte !== 0 || !isLong) places.add(at);
   for (let place = 0; isLong && place < PLACES; place += 1) places.add(random.integer(0, bytes.length));
   return [...places].map((at) => ({ at, bit: random.integer(0, 8) }));

@@ -9,22 +9,22 @@ export interface DatabaseDamage {
   readonly what: string;
 }
 
-/** Of one value. */
+/** The maximum number of bit flips to try in one value. */
 const FLIPS_MAX = 64;
 
 /**
- * What LevelDB was seen to do with damage, mostly without an error: a run of consecutive synced records vanishes,
- * deletes and overwrites included; an older value of a key returns; a value differs; the database opens empty, or
- * not at all.
+ * Returns the effects of corruption that have been observed in LevelDB, most of which raise no error: a run
+ * of consecutive synced records vanishes, including deletes and overwrites; an older value of a key
+ * reappears; a value changes; or the database opens empty or fails to open.
  */
 export function databaseDamages({ batches }: DatabaseImage, random: SimulatedRandom): DatabaseDamage[] {
   if (batches.length === 0) return [];
   return [
-    { kind: 'an empty database', damaged: { batches: [], opens: true }, what: 'there is nothing' },
+    { kind: 'an empty database', damaged: { batches: [], opens: true }, what: 'all records are gone' },
     {
       kind: 'a corrupt database',
       damaged: { batches, opens: false },
-      what: 'nothing can be read: it does not open',
+      what: 'opening fails with a corruption error',
     },
     ...vanishedRuns(batches),
     ...olderValues(batches),
@@ -44,7 +44,10 @@ function vanishedRuns(batches: DatabaseImage['batches']): DatabaseDamage[] {
   return damages;
 }
 
-/** The last change of a key is undone, and of that key alone: also a delete. */
+/**
+ * Returns damages that each revert a single key to one of its earlier values. The reverted change may be a
+ * delete.
+ */
 function olderValues(batches: DatabaseImage['batches']): DatabaseDamage[] {
   const changes = new Map<string, TableChange[]>();
   for (const change of batches.flat()) changes.set(change.key, [...(changes.get(change.key) ?? []), change]);
@@ -53,7 +56,7 @@ function olderValues(batches: DatabaseImage['batches']): DatabaseDamage[] {
     return older.map(({ value }) => ({
       kind: 'an older value',
       damaged: { batches: [...batches, [{ key, value }]], opens: true },
-      what: `an older value of key ${hex(key)} is back`,
+      what: `an older value of key ${hex(key)} has reappeared`,
     }));
   });
 }

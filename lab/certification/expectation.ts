@@ -3,30 +3,36 @@ import type { SnapshotMeta } from '../../src/raft/log/snapshot.ts';
 import type { WriteRequest } from '../../src/storage/contract.ts';
 import { emptyLog, type LogState, stepsOf } from './log-state.ts';
 
-/** What a storage must show when it is opened now: told by what it acknowledged and what is under way. */
+/**
+ * The state that a storage must recover if it is opened now, derived from its acknowledged and pending
+ * writes.
+ */
 export interface Expectation {
-  /** null while no opening was acknowledged. */
+  /** The storage's incarnation, or null until an `open` has completed. */
   readonly incarnation: Incarnation | null;
-  /** The highest that was acknowledged. */
+  /** The highest boot number that a completed `open` has returned. */
   readonly boot: number;
-  /** One that is sure; two while the second is being adopted. */
+  /** The acceptable cluster ids: normally one, or two while a new id is being adopted. */
   readonly clusterIds: readonly (ClusterId | null)[];
   readonly groups: ReadonlyMap<GroupId, GroupExpectation>;
 }
 
 export interface GroupExpectation {
-  /** What was acknowledged, then what the writes under way make of it, one after another. */
+  /**
+   * The acceptable logs: first the acknowledged log, then the log after each successive part of the pending
+   * writes.
+   */
   readonly admissible: readonly {
     readonly log: LogState;
     readonly write: number;
     readonly isWhole: boolean;
   }[];
-  /** All that the log ever was, the newest last: a tail that is lost leaves any of them. */
+  /** Every state that the log has ever had, oldest first. Losing the log's tail can leave any of them. */
   readonly past: readonly LogState[];
-  /** The last that was acknowledged. */
+  /** The last snapshot whose write was acknowledged, or null. */
   readonly snapshot: ExpectedSnapshot | null;
   readonly snapshotsUnderWay: readonly ExpectedSnapshot[];
-  /** Every one there ever was: damage may leave any of them. */
+  /** Every snapshot ever written. After damage, the storage may fall back to any of them. */
   readonly snapshots: readonly ExpectedSnapshot[];
 }
 
@@ -55,7 +61,7 @@ export function groupOf({ groups }: Expectation, group: GroupId): GroupExpectati
   return groups.get(group) ?? emptyGroup;
 }
 
-/** The log once everything under way is durable. */
+/** Returns the log as it will be once all pending writes are durable. */
 export function latestLog(expectation: Expectation, group: GroupId): LogState {
   return groupOf(expectation, group).admissible.at(-1)?.log ?? emptyLog;
 }
@@ -75,7 +81,7 @@ export function acknowledged(expectation: Expectation, group: GroupId, write: nu
   return withGroup(expectation, group, { admissible: admissible.slice(first) });
 }
 
-/** What was found is all there is: nothing is under way any more. */
+/** Makes a recovered log the only acceptable log of its group, which discards all pending writes. */
 export function found(expectation: Expectation, group: GroupId, log: LogState): Expectation {
   return withGroup(expectation, group, { admissible: [{ log, write: 0, isWhole: true }] });
 }

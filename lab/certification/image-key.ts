@@ -3,7 +3,10 @@ import type { DatabaseImage, Image } from './image.ts';
 
 const digests = new WeakMap<Uint8Array | DatabaseImage['batches'][number], string>();
 
-/** The same for images of the same content. Bytes are shared among images, so most were digested before. */
+/**
+ * Returns a hash of an image's content. Images share their byte arrays, so most per-file digests come from a
+ * cache.
+ */
 export function imageKey({ folders, files, databases }: Image): string {
   const hash = createHash('sha256').update(folders.join('\n'));
   for (const [path, bytes] of files) hash.update(`\n${path} ${digestOf(bytes)}`);

@@ -1,17 +1,20 @@
 import type { TableChange } from '../world/simulated/database-content.ts';
 
-/** All that a disk holds at one moment. Its bytes are shared and never changed. */
+/**
+ * The complete content of a disk at one moment. Its byte arrays are shared between images and must not be
+ * mutated.
+ */
 export interface Image {
-  /** Parents before what is in them. Without the root. */
+  /** The paths of all folders except the root, with parents before their children. */
   readonly folders: readonly string[];
   readonly files: ReadonlyMap<string, Uint8Array>;
   readonly databases: ReadonlyMap<string, DatabaseImage>;
 }
 
 export interface DatabaseImage {
-  /** Every batch that ever reached its log, in order: what it shows is what they make. */
+  /** Every batch that reached the database's log, in order. Replaying them gives the database's content. */
   readonly batches: readonly (readonly TableChange[])[];
-  /** false: it refuses to open, as LevelDB does when it finds that it is corrupt. */
+  /** False if the database fails to open, as LevelDB does when it detects corruption. */
   readonly opens: boolean;
 }
 

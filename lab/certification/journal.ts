@@ -1,4 +1,7 @@
-/** One operation that changed something on its way to the medium, in the order in which they took effect. */
+/**
+ * One operation that modified or synced the simulated disk. A journal lists these in the order in which they
+ * took effect.
+ */
 export type JournalRecord =
   | {
       readonly kind:
@@ -27,7 +30,7 @@ export function describeRecord(record: JournalRecord): string {
     case 'rename':
       return `rename ${record.path} to ${record.to}`;
     case 'database write':
-      return `${record.synced ? 'synced' : 'unsynced'} batch of ${record.changes} to the database ${record.path}`;
+      return `${record.synced ? 'synced' : 'unsynced'} batch of ${record.changes} changes to the database ${record.path}`;
     default:
       return `${record.kind} ${record.path}`;
   }

@@ -19,8 +19,10 @@ import type { Shown, ShownGroup, ShownSnapshot } from './shown.ts';
 import { asWrong, Wrong } from './wrong.ts';
 
 /**
- * What a storage made of a state. All but `clean` are said by the storage itself; `made anew` by its incarnation,
- * where it had promised nothing yet. `put aside` it was, once refused, when it was told to.
+ * How a storage handled a damaged disk. `clean` means that it recovered everything. `refused` and `failed`
+ * mean that it threw an error, and `holes`, `lost tail` and `snapshot lost` name the loss that it reported.
+ * `made anew` means that a storage with no votes, entries or snapshots reopened with a new incarnation. `put
+ * aside` means that the storage refused to open, and then quarantined its data when asked to.
  */
 export type Verdict =
   | 'clean'
@@ -33,23 +35,25 @@ export type Verdict =
   | 'made anew';
 
 /**
- * A state that a crash left: clean and exact, and able to go on.
+ * Checks the recovery from a crash: the storage must open without damage, hold exactly the expected state,
+ * and accept further writes.
  *
- * @throws Wrong
+ * @throws CheckFailed if it does not.
  */
 export function judgeCrash(look: Look, expectation: Expectation): void {
   if (look.shown === null) throw asWrong(look.error);
   if (look.isSecond)
-    throw new Wrong({ expected: 'a storage that can be read', found: 'reading it failed once' });
+    throw new Wrong({ expected: 'a storage that can be read', found: 'the first read failed' });
   checkWhole(look.shown, expectation);
   if (look.onward !== null) throw look.onward;
 }
 
 /**
- * A stopped storage that was damaged in one place: as after a crash; or it says by name that something is lost, and
- * whatever it says it holds is exact.
+ * Checks the recovery of a stopped storage from a single corruption. The storage must either recover as it
+ * would from a crash, or explicitly report a loss. In both cases, everything that it claims to hold must be
+ * correct.
  *
- * @throws Wrong
+ * @throws CheckFailed if it does neither.
  */
 export function judgeDamage(look: Look, expectation: Expectation): Verdict {
   const { shown, error } = look;
@@ -86,7 +90,10 @@ export function judgeDamage(look: Look, expectation: Expectation): Verdict {
   return verdict;
 }
 
-/** Another server, which says where what it was is kept, holds nothing, and belongs to no other cluster. */
+/**
+ * Checks the storage that replaces a quarantined one. It must have a new incarnation, report where the old
+ * data was moved, be empty, and not belong to a different cluster.
+ */
 function judgeReplacement(
   { shown, error, onward }: NonNullable<Look['replacement']>,
   before: Expectation,
@@ -95,12 +102,12 @@ function judgeReplacement(
   const { incarnation, clusterId, putAside } = shown.identity;
   if (incarnation === before.incarnation) {
     throw new Wrong({
-      expected: 'another incarnation',
-      found: `${incarnation} again, whose promises are lost`,
+      expected: 'a new incarnation',
+      found: `${incarnation} again, although its durable state is lost`,
     });
   }
   if (putAside === undefined)
-    throw new Wrong({ expected: 'to be told what was put aside', found: 'nothing' });
+    throw new Wrong({ expected: 'the location of the quarantined data', found: 'nothing' });
   if (![null, ...before.clusterIds].includes(clusterId)) {
     throw new Wrong({ expected: `cluster ${before.clusterIds.join(' or ')}`, found: `cluster ${clusterId}` });
   }
@@ -108,52 +115,60 @@ function judgeReplacement(
   if (onward !== null) throw onward;
 }
 
-/** @throws Wrong unless all is there, nothing else is, and nothing is said to be missing. */
+/**
+ * Checks that the storage holds exactly the expected state and reports no damage.
+ *
+ * @throws CheckFailed if it does not.
+ */
 export function checkWhole(shown: Shown, expectation: Expectation): void {
   checkIdentity(expectation, shown.identity);
   for (const [group, one] of shown.groups) {
     if (one.damage !== null) {
-      throw new Wrong({ expected: `a log of ${group} that is whole`, found: `damage: ${one.damage.report}` });
+      throw new Wrong({ expected: `an intact log of ${group}`, found: `damage: ${one.damage.report}` });
     }
     checkLog(expectation, group, one);
     if (isNewest(expectation, group, one.snapshot)) continue;
     const { snapshot } = groupOf(expectation, group);
     throw new Wrong({
       expected:
-        snapshot === null ? 'no snapshot' : `the snapshot of ${group} at ${snapshot.index}, or a newer`,
-      found: one.snapshot === null ? 'none' : `one at ${one.snapshot.meta.index}`,
+        snapshot === null ? 'no snapshot' : `the snapshot of ${group} at ${snapshot.index}, or a newer one`,
+      found: one.snapshot === null ? 'none' : `a snapshot at ${one.snapshot.meta.index}`,
     });
   }
 }
 
-/** It is the storage that it was. */
+/** Checks that the storage kept its incarnation and cluster id, and increased its boot number. */
 function checkIdentity(expectation: Expectation, identity: StorageIdentity): void {
   const { incarnation, boot, clusterIds } = expectation;
   if (incarnation === null) return;
   if (identity.incarnation !== incarnation) {
-    throw new Wrong({ expected: `incarnation ${incarnation}`, found: `another, ${identity.incarnation}` });
+    throw new Wrong({ expected: `incarnation ${incarnation}`, found: `incarnation ${identity.incarnation}` });
   }
   if (identity.boot <= boot) {
-    throw new Wrong({ expected: `a boot above ${boot}, which was told`, found: `boot ${identity.boot}` });
+    throw new Wrong({
+      expected: `a boot number above ${boot}, which was already used`,
+      found: `boot ${identity.boot}`,
+    });
   }
   if (clusterIds.includes(identity.clusterId)) return;
   throw new Wrong({ expected: `cluster ${clusterIds.join(' or ')}`, found: `cluster ${identity.clusterId}` });
 }
 
-/** It is what was acknowledged, or what writes under way made of it. */
+/** Checks that the log equals the acknowledged log, possibly with a prefix of the pending writes applied. */
 function checkLog(expectation: Expectation, group: GroupId, { log }: ShownGroup): void {
   const { admissible } = groupOf(expectation, group);
   const text = exactly(log);
   if (admissible.some((one) => exactly(one.log) === text)) return;
   const [sure, ...later] = admissible.map((one) => describeLog(one.log));
-  const underWay = later.length === 0 ? '' : `, or, under way: ${[...new Set(later)].join(' | ')}`;
+  const underWay = later.length === 0 ? '' : `, or, with pending writes: ${[...new Set(later)].join(' | ')}`;
   throw new Wrong({ expected: `in ${group}: ${sure}${underWay}`, found: `in ${group}: ${describeLog(log)}` });
 }
 
 /**
- * A log that says what it lacks: term and vote, the rest that it says it holds and the end that it claims are exact.
- * Where it does not know its end it may be what it was before, as it does not know either what replaced that. A floor
- * that is lost makes a hole of what lies below it, and so does one whose snapshot is lost, from an older snapshot on.
+ * Checks a log that reports damage. Its term and vote, the entries that it claims to hold, and its reported
+ * end must all be correct. If its end is unknown, it may be a prefix of any earlier state of the log, because
+ * the write that replaced that state may be lost too. Losing the floor (compaction point) turns everything
+ * below it into a hole. Losing the snapshot does the same, starting from an older snapshot if one exists.
  */
 function checkDamagedLog(expectation: Expectation, group: GroupId, shown: ShownGroup): void {
   const { log, damage, beyond } = shown;
@@ -165,8 +180,8 @@ function checkDamagedLog(expectation: Expectation, group: GroupId, shown: ShownG
   const isRight = damage?.end === null ? isBeginningOfAny : isPartOf;
   if (!isSameHardState(log, expected) || !isRight({ log, beyond }, expected, past)) {
     throw new Wrong({
-      expected: `in ${group}, as far as it is held: ${describeLog(expected)}`,
-      found: `in ${group}: ${describeLog(log)}, said to be whole up to there: ${damage?.report}`,
+      expected: `in ${group}, a part of: ${describeLog(expected)}`,
+      found: `in ${group}: ${describeLog(log)}, reported as intact up to this damage: ${damage?.report}`,
     });
   }
   const end = damage?.end ?? null;
@@ -178,21 +193,27 @@ function checkDamagedLog(expectation: Expectation, group: GroupId, shown: ShownG
   }
   for (const [place, { from, to }] of (damage?.holes ?? []).entries()) {
     if (from > (damage?.holes[place - 1]?.to ?? lastIndexOf(log)) && from <= to && to <= last) continue;
-    throw new Wrong({ expected: `holes in order up to entry ${last}`, found: `one from ${from} to ${to}` });
+    throw new Wrong({
+      expected: `holes in order up to entry ${last}`,
+      found: `a hole from ${from} to ${to}`,
+    });
   }
 }
 
-/** What lies before the log is in a snapshot that is there, or is said to be missing. */
+/**
+ * Checks that a snapshot covers all entries up to the log's floor (compaction point). A storage that lost its
+ * snapshot must instead lower the floor and report the entries as missing.
+ */
 function checkStart(group: GroupId, { log, snapshot }: ShownGroup): void {
   const covered = snapshot?.meta.index ?? 0;
   if (log.floor.index <= covered) return;
   throw new Wrong({
-    expected: `in ${group}: a snapshot of entry ${log.floor.index} or a later one, or a word that it is lost`,
-    found: `in ${group}: ${snapshot === null ? 'none' : `one of entry ${covered}`}, and not a word`,
+    expected: `in ${group}: a snapshot at entry ${log.floor.index} or later, or a report that it is lost`,
+    found: `in ${group}: ${snapshot === null ? 'no snapshot' : `a snapshot at entry ${covered}`}, and no such report`,
   });
 }
 
-/** A log that begins there, and holds nothing. */
+/** Returns an empty log that begins after this snapshot. */
 function afterSnapshot({ index, term, configuration }: ExpectedSnapshot): LogState {
   return { ...emptyLog, floor: { index, term, configuration } };
 }
@@ -221,7 +242,7 @@ function isSameHardState({ hardState }: LogState, expected: LogState): boolean {
   return exactly({ ...emptyLog, hardState }) === exactly({ ...emptyLog, hardState: expected.hardState });
 }
 
-/** It voted for nobody, and holds nothing. */
+/** Returns whether the storage has no term, vote, entries or snapshots in any group. */
 function isUnused(expectation: Expectation): boolean {
   return groups.every((group) => {
     const { snapshots } = groupOf(expectation, group);
@@ -229,7 +250,9 @@ function isUnused(expectation: Expectation): boolean {
   });
 }
 
-/** The last that was acknowledged, or one under way after it. */
+/**
+ * Returns whether the recovered snapshot is the last acknowledged one or a later one whose write was pending.
+ */
 function isNewest(expectation: Expectation, group: GroupId, shown: ShownSnapshot | null): boolean {
   const { snapshot, snapshotsUnderWay } = groupOf(expectation, group);
   if (shown === null) return snapshot === null;
@@ -250,6 +273,6 @@ function isIt(written: ExpectedSnapshot, shown: ShownSnapshot | null): boolean {
 
 function neverWritten(group: GroupId, { meta }: ShownSnapshot): Wrong {
   const { index, term, size } = meta;
-  const found = `one of ${group} at ${index} of term ${term} with ${size} bytes that never was`;
+  const found = `a snapshot of ${group} at ${index} of term ${term} with ${size} bytes that was never written`;
   return new Wrong({ expected: 'a snapshot that was written', found });
 }

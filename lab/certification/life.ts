@@ -7,20 +7,26 @@ import { packingWork } from './packing-work.ts';
 import { Process, Turn } from './process.ts';
 import { ProcessClock } from './process-clock.ts';
 
-/** The storage under certification: made anew for each process that uses it. */
+/**
+ * Creates the storage under test from simulated platform interfaces. It is called once for each simulated
+ * process that opens the storage.
+ */
 export type StorageFactory = (doors: StorageDoors) => Storage;
 
-/** Turns of the event loop in which nothing happens: whatever is waited for waits for time to pass. */
+/**
+ * After this many idle event-loop turns, the storage is assumed to be waiting for a timer, and the clock is
+ * advanced.
+ */
 const QUIET_TURNS = 20;
 const TURNS_MAX = 10_000;
 
-/** One process with the storage on a medium, from its start to its end. */
+/** One simulated process that runs the storage on a disk model, from its start until it is killed. */
 export class Life {
   readonly process = new Process();
   readonly clock = new ProcessClock();
   readonly #storage: Storage;
   #dies: () => void = () => {};
-  /** Resolves when it is killed. */
+  /** Resolves when the process is killed. */
   readonly #death = new Promise<typeof DEAD>((resolve) => {
     this.#dies = () => resolve(DEAD);
   });
@@ -39,16 +45,17 @@ export class Life {
     return this.driven(this.#storage.open({ id: 'n1', ...request }));
   }
 
-  /** As SIGKILL. */
+  /** Kills the process immediately, like SIGKILL. */
   kill(): void {
     this.process.alive = false;
     this.#dies();
   }
 
   /**
-   * What the work comes to. Where it waits for a timer, time passes.
+   * Waits for the result of a storage operation, and advances the simulated clock whenever the operation is
+   * waiting for a timer.
    *
-   * @throws Killed when the process died meanwhile; Error when it waits for nothing that will come.
+   * @throws Killed if the process is killed in the meantime, or Error if the operation hangs.
    */
   async driven<T>(work: Promise<T>): Promise<T> {
     let settled = false;
@@ -66,11 +73,11 @@ export class Life {
       quiet = this.process.syncs > 0 ? 0 : quiet + 1;
       if (quiet >= QUIET_TURNS && this.clock.runNext()) quiet = 0;
     }
-    throw new Error('the storage does not answer, and waits for no timer');
+    throw new Error('the storage does not respond, and is not waiting for a timer');
   }
 }
 
 const DEAD = Symbol('dead');
 
-/** The process was killed: there is no answer. */
+/** Thrown when the simulated process is killed before an operation completes. */
 export class Killed extends Error {}

@@ -2,11 +2,11 @@ import type { HardState } from '../../src/raft/effect.ts';
 import type { Entry, Index, Term } from '../../src/raft/log/entry.ts';
 import type { LogFloor, WriteRequest } from '../../src/storage/contract.ts';
 
-/** All of one group's log. Plain, and never changed. */
+/** The complete state of one group's log, as immutable plain data. */
 export interface LogState {
   readonly hardState: HardState;
   readonly floor: LogFloor;
-  /** Those after the floor. */
+  /** The entries after the floor (compaction point). */
   readonly entries: readonly Entry[];
 }
 
@@ -20,14 +20,14 @@ export function lastIndexOf({ floor, entries }: LogState): Index {
   return floor.index + entries.length;
 }
 
-/** null where it holds nothing. */
+/** Returns the term at `index`, or null if the log has no entry at that index. */
 export function termAt({ floor, entries }: LogState, index: Index): Term | null {
   return index === floor.index ? floor.term : (entries[index - floor.index - 1]?.term ?? null);
 }
 
 /**
- * What a write makes of a log, step by step, in the order in which its parts become durable: the hard state may be
- * found without the entries that came with it, and those without the floor.
+ * Returns the successive states of a log as the parts of a write become durable: first the hard state, then
+ * the entries, then the floor (compaction point). A crash can leave any of these states.
  */
 export function stepsOf(before: LogState, request: WriteRequest): LogState[] {
   const { hardState, cutFrom, entries, floor } = request;
@@ -55,7 +55,7 @@ export function stepsOf(before: LogState, request: WriteRequest): LogState[] {
   return steps.length === 0 ? [state] : steps;
 }
 
-/** The same text for the same log, and for no other. */
+/** Serializes a log so that two logs give the same string if and only if they are equal. */
 export function exactly({ hardState, floor, entries }: LogState): string {
   const { term, votedFor } = hardState;
   const vote = votedFor === null ? '-' : `${votedFor.id}/${votedFor.incarnation}`;
@@ -76,7 +76,7 @@ export function exactEntry(entry: Entry): string {
   return `${index} ${term} ${kind} ${content}`;
 }
 
-/** For people: `term 3, voted for n2; floor 4 of term 1; entries 5:1 6:3`. */
+/** Formats a log for messages, for example `term 3, voted for n2; floor 4 of term 1; entries 5:1 6:3`. */
 export function describeLog({ hardState, floor, entries }: LogState): string {
   const { term, votedFor } = hardState;
   const vote = votedFor === null ? 'no vote' : `voted for ${votedFor.id}`;

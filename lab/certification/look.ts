@@ -1,15 +1,24 @@
 import type { Shown } from './shown.ts';
 import type { Wrong } from './wrong.ts';
 
-/** What a storage makes of one image, whatever is expected of it. */
+/** The result of opening a storage on one disk image, before it is compared with any expectation. */
 export interface Look {
-  /** null when it did not open, or could not be read: `error` says why. */
+  /** The recovered state, or null if opening or reading the storage failed with `error`. */
   readonly shown: Shown | null;
-  /** It opened as if all were there, and only reading it told of damage: this is what it showed when opened again. */
+  /**
+   * True if the storage first opened normally and failed only when it was read. This result then comes from
+   * opening it a second time.
+   */
   readonly isSecond: boolean;
   readonly error: unknown;
-  /** What went wrong when it was written to and opened once more. A log that says it is damaged is left alone. */
+  /**
+   * The failure, if any, from writing to the recovered storage and reopening it. This test is skipped if a
+   * log reports damage.
+   */
   readonly onward: Wrong | null;
-  /** What came of it when it was told to put aside what it refused for its lost promises; null where it did not. */
+  /**
+   * The result of reopening with quarantine enabled, after the storage refused to open because its durable
+   * state was lost. Null if there was no such refusal.
+   */
   readonly replacement: Omit<Look, 'replacement'> | null;
 }

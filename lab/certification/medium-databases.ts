@@ -5,7 +5,7 @@ import type { Medium } from './medium.ts';
 import type { Process } from './process.ts';
 import { RecordedDatabase } from './recorded-database.ts';
 
-/** LevelDB for one process over a medium. */
+/** Creates one process's simulated LevelDB, backed by a disk model. */
 export function mediumDatabases(medium: Medium, process: Process): OpenDatabase {
   const takesTime = medium.onRecord !== null;
   return (given) => {

@@ -6,10 +6,16 @@ import { mediumError } from './medium-error.ts';
 import type { MediumFile } from './medium-file.ts';
 import type { Process } from './process.ts';
 
-/** So few that there are always some commits that need new ones. */
+/**
+ * The size of the zero-filled area that the storage preallocates. It is small so that some commits always
+ * have to extend it.
+ */
 const ZEROS_AHEAD_BYTES = 2048;
 
-/** The door of the disk for one process: every change goes to the medium at once, and syncs when they are done. */
+/**
+ * Implements the `Disk` interface for one process on top of a disk model. Each change is applied to the model
+ * immediately, and becomes durable when a sync completes.
+ */
 export function mediumDisk(medium: Medium, process: Process): Disk {
   const takesTime = medium.onRecord !== null;
   return {
@@ -32,11 +38,11 @@ export function mediumDisk(medium: Medium, process: Process): Disk {
     remove: (given) => process.answer(() => medium.remove(normalizePath(given))),
     removeDirectory: (given) => process.answer(() => medium.removeFolder(normalizePath(given))),
     syncDirectory: (given) => {
-      // What changes after the call is not covered.
+      // The sync does not cover changes made after this call.
       const upTo = medium.lastChange;
       return process.sync(takesTime, () => medium.syncFolder(normalizePath(given), upTo));
     },
-    // A medium takes whatever is written.
+    // The disk model never runs out of space.
     space: () =>
       process.answer(() => ({
         freeBytes: Number.POSITIVE_INFINITY,
@@ -52,7 +58,7 @@ export function mediumDisk(medium: Medium, process: Process): Disk {
   };
 }
 
-/** It goes on working after the name is removed or renamed, as in POSIX. */
+/** Returns a file handle. As in POSIX, the handle keeps working after the file is removed or renamed. */
 function openFile(
   medium: Medium,
   process: Process,

@@ -1,6 +1,9 @@
 import { deviceError } from '../world/simulated/device.ts';
 
-/** Without its stack: every opening asks for files that are not there, and a stack costs more than all the rest. */
+/**
+ * Creates a file system error without a stack trace. Every open of a storage probes for files that do not
+ * exist, and capturing the stacks would cost more than all the other work.
+ */
 export function mediumError(code: string, what: string): NodeJS.ErrnoException {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;

@@ -1,15 +1,15 @@
-/** One change of a file that no sync covered yet. */
+/** One change to a file that has not been synced yet. */
 export type FileChange = { readonly number: number } & (
   | { readonly kind: 'write'; readonly offset: number; readonly data: Uint8Array }
   | { readonly kind: 'resize'; readonly length: number }
 );
 
 /**
- * The bytes of one file: as programs see them, as they surely are on the medium, and the changes between. No
- * array of bytes is ever changed, so images share them.
+ * The model of one file: the bytes that programs see, the bytes that are durable, and the unsynced changes
+ * between the two. Byte arrays are never mutated, so disk images can share them.
  */
 export class MediumFile {
-  /** Where it was made, for descriptions. */
+  /** The path at which the file was created, used in descriptions. */
   readonly path: string;
   cached: Uint8Array;
   durable: Uint8Array;
@@ -26,7 +26,7 @@ export class MediumFile {
     this.unsynced.push(change);
   }
 
-  /** Makes durable every change up to this one. */
+  /** Makes all changes with a number up to and including `upTo` durable. */
   sync(upTo: number): void {
     const later: FileChange[] = [];
     for (const change of this.unsynced) {
@@ -34,7 +34,7 @@ export class MediumFile {
       else later.push(change);
     }
     this.unsynced = later;
-    // The same bytes are one array again.
+    // The contents are now equal, so share one array.
     if (later.length === 0) this.durable = this.cached;
   }
 }
@@ -44,14 +44,20 @@ export function changed(bytes: Uint8Array, change: FileChange): Uint8Array {
   return grown(bytes.subarray(0, change.length), change.length);
 }
 
-/** What lies between the end and a write beyond it reads as zeros. */
+/**
+ * Returns a copy of `bytes` with `data` written at `offset`. A gap between the old end and the write is
+ * filled with zeros.
+ */
 export function written(bytes: Uint8Array, offset: number, data: Uint8Array): Uint8Array {
   const now = grown(bytes, Math.max(bytes.length, offset + data.length));
   now.set(data, offset);
   return now;
 }
 
-/** From the pool of small buffers: arrays of their own cost more than all that is done with them. */
+/**
+ * Returns a copy of `bytes`, padded with zeros to `length`. It uses Node's buffer pool, because separate
+ * allocations would cost more than all the work done on them.
+ */
 function grown(bytes: Uint8Array, length: number): Uint8Array {
   const now = Buffer.allocUnsafe(length);
   now.set(bytes);

@@ -7,37 +7,44 @@ import { RecordedDatabase } from './recorded-database.ts';
 export type MediumNode = MediumFile | MediumFolder;
 
 export class MediumFolder {
-  /** As programs see it. */
+  /** The directory entries that programs see. */
   readonly names = new Map<string, MediumNode>();
-  /** As it surely is on the medium. */
+  /** The directory entries that are durable. */
   readonly durable = new Map<string, MediumNode>();
 }
 
-/** A change of names that no sync of its folder covered yet: whole or not at all, also over a crash. */
+/**
+ * A directory change (create, remove or rename) that has not been synced yet. It is atomic, even across a
+ * crash.
+ */
 export interface NameChange {
   readonly number: number;
   readonly record: JournalRecord;
-  /** The first one names the folder whose sync makes the change durable. */
+  /**
+   * The directory entries that the change updates. Syncing the folder of the first step makes the entire
+   * change durable.
+   */
   readonly steps: readonly NameStep[];
 }
 
 export interface NameStep {
   readonly folder: MediumFolder;
   readonly name: string;
-  /** null: the name goes. */
+  /** The node that the name now refers to, or null if the name is removed. */
   readonly node: MediumNode | null;
 }
 
 /**
- * The files, folders and databases of one machine: as programs see them, as they surely are on the medium, and
- * all changes between the two. It promises what the door of the disk promises, and no more.
+ * A model of one machine's files, folders and databases. It tracks the state that programs see, the state
+ * that is durable, and all unsynced changes between the two. It provides exactly the guarantees of the `Disk`
+ * interface, and no more.
  */
 export class Medium {
   readonly root = new MediumFolder();
   readonly databases = new Map<string, RecordedDatabase>();
   unsyncedNames: NameChange[] = [];
   readonly unsyncedFiles = new Set<MediumFile>();
-  /** Told of each change, right after it took effect. */
+  /** Called for each change, immediately after the change takes effect. */
   onRecord: ((record: JournalRecord) => void) | null = null;
   #lastChange = 0;
 
@@ -47,7 +54,10 @@ export class Medium {
     for (const [path, database] of image.databases) this.databases.set(path, new RecordedDatabase(database));
   }
 
-  /** The number of the latest change; a sync covers those up to the one it was called after. */
+  /**
+   * The number of the latest change. A sync covers the changes up to the value that this had when the sync
+   * was called.
+   */
   get lastChange(): number {
     return this.#lastChange;
   }
@@ -139,7 +149,10 @@ export class Medium {
     this.#record({ kind: 'sync', path: place.path });
   }
 
-  /** A rename between folders is durable once the folder of its new name is synced. */
+  /**
+   * Makes a folder's directory changes up to `upTo` durable. A rename between folders becomes durable when
+   * the destination folder is synced.
+   */
   syncFolder(path: string, upTo: number): void {
     const folder = this.folder(path);
     const isCovered = ({ number, steps }: NameChange): boolean =>
@@ -153,7 +166,7 @@ export class Medium {
     this.#record({ kind: 'database write', path, ...write });
   }
 
-  /** All that programs see. */
+  /** Returns the disk as programs see it, including unsynced changes. */
   image(): Image {
     return imageOf({
       folder: this.root,
@@ -163,7 +176,7 @@ export class Medium {
     });
   }
 
-  /** What is sure to be there after a power cut, and nothing else. */
+  /** Returns only the durable state, which is certain to survive a power loss. */
   durableImage(): Image {
     return imageOf({
       folder: this.root,
@@ -211,7 +224,10 @@ export class Medium {
   }
 }
 
-/** What can be reached from a folder, by names and bytes of one's choice. */
+/**
+ * Builds an image of everything reachable from a folder. The caller's functions choose each folder's entries
+ * and each file's bytes.
+ */
 export function imageOf(view: {
   readonly folder: MediumFolder;
   readonly namesOf: (folder: MediumFolder) => ReadonlyMap<string, MediumNode>;
@@ -221,7 +237,7 @@ export function imageOf(view: {
   const folders: string[] = [];
   const files = new Map<string, Uint8Array>();
   const walk = (folder: MediumFolder, at: string): void => {
-    // In order of names: the order in a Map tells of history that the medium does not keep.
+    // Sort by name, because a Map's insertion order reflects history that a disk does not keep.
     for (const [name, node] of [...view.namesOf(folder)].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const path = `${at}/${name}`;
       if (node instanceof MediumFile) files.set(path, view.bytesOf(node));
@@ -232,7 +248,7 @@ export function imageOf(view: {
     }
   };
   walk(view.folder, '');
-  // The files of a database lie in its folder.
+  // A database is stored in its folder, so it exists only if that folder does.
   const databases = new Map([...view.databases].filter(([path]) => folders.includes(path)));
   return { folders, files, databases };
 }

@@ -15,18 +15,18 @@ import { type Shown, show } from './shown.ts';
 import { asWrong, Wrong } from './wrong.ts';
 
 const REMEMBERED_MAX = 5000;
-/** How the process ends that went on; which it is depends on the image. */
+/** The ways in which the process can end after the follow-up write. A hash of the image selects one. */
 const endings = ['closed', 'killed', 'cut off from power'] as const;
 
 /**
- * Opens images. What comes of one depends on nothing but the image, and many moments leave the same: each is opened
- * once.
+ * Opens the storage under test on disk images and reads back its state. The result depends only on the image,
+ * and many crash points leave the same image, so results are cached.
  */
 export class Onlooker {
   readonly #factory: StorageFactory;
   readonly #random: SimulatedRandom;
   readonly #looks = new Map<string, Look>();
-  /** Of images that were left by going on from another. */
+  /** The cached results for images that were produced by a follow-up write to another image. */
   readonly #later = new Map<string, Pick<Look, 'shown' | 'error'>>();
   #disks = 0;
 
@@ -35,32 +35,33 @@ export class Onlooker {
     this.#random = random;
   }
 
-  /** Images opened, other than those remembered. */
+  /** The number of images opened so far, not counting cache hits. */
   get disks(): number {
     return this.#disks;
   }
 
   async look(image: Image): Promise<Look> {
     const key = imageKey(image);
-    let look = this.#looks.get(key);
-    if (look === undefined) {
+    let result = this.#looks.get(key);
+    if (result === undefined) {
       this.#disks += 1;
-      look = await this.#open(image, crc32(Buffer.from(key)) % endings.length);
-      remember(this.#looks, key, look);
+      result = await this.#open(image, crc32(Buffer.from(key)) % endings.length);
+      remember(this.#looks, key, result);
     }
-    return look;
+    return result;
   }
 
   async #open(image: Image, ending: number): Promise<Look> {
     const medium = new Medium(image);
-    const look = await this.#openOn(medium, image, ending);
-    // What is found while it is read is not known when it is opened; but from then on it is.
-    if (!(look.error instanceof StorageFailed)) return { ...look, isSecond: false };
+    const result = await this.#openOn(medium, image, ending);
+    // Damage that only a read detects is unknown at the first open, but the next open must report it, so open
+    // again.
+    if (!(result.error instanceof StorageFailed)) return { ...result, isSecond: false };
     const left = medium.image();
     return { ...(await this.#openOn(new Medium(left), left, ending)), isSecond: true };
   }
 
-  /** @param image - what the medium holds. */
+  /** @param image - The initial content of the disk model. */
   async #openOn(medium: Medium, image: Image, ending: number): Promise<Omit<Look, 'isSecond'>> {
     const life = new Life(this.#factory, medium, this.#random);
     try {
@@ -78,7 +79,7 @@ export class Onlooker {
     }
   }
 
-  /** Nothing that was there may be gone. */
+  /** Opens the image with quarantine enabled, and checks that none of the old data is deleted. */
   async #replace(image: Image, ending: number): Promise<Look['replacement']> {
     const medium = new Medium(image);
     const life = new Life(this.#factory, medium, this.#random);
@@ -95,7 +96,10 @@ export class Onlooker {
     }
   }
 
-  /** One more write in each log; then the process ends, and another finds just that. */
+  /**
+   * Appends one entry to each log, ends the process, and checks that a new process recovers exactly that
+   * state. Returns the failure, or null.
+   */
   async #goOn(opened: Opened, ending: number): Promise<Wrong | null> {
     const { medium, life, instance, shown, logs } = opened;
     const how = endings[ending] ?? 'killed';
@@ -122,7 +126,7 @@ export class Onlooker {
       const { expected, found } = asWrong(error);
       return new Wrong({
         expected,
-        found: `once it had opened, taken one more write and been ${how}: ${found}`,
+        found: `after the storage had opened, accepted one more write and been ${how}: ${found}`,
       });
     }
   }
@@ -144,7 +148,10 @@ export class Onlooker {
   }
 }
 
-/** What is kept may be kept elsewhere. */
+/**
+ * Returns a failure if a file or database in `before` no longer exists in `after`. The data may have moved to
+ * another path.
+ */
 function lostOf(before: Image, after: Image): Wrong | null {
   const files = [...after.files.values()];
   const databases = [...after.databases.values()];
@@ -156,13 +163,18 @@ function lostOf(before: Image, after: Image): Wrong | null {
     ...[...before.databases].filter(([, database]) => !isHeld(database)),
   ];
   const [first] = lost;
-  return first === undefined ? null : new Wrong({ expected: `${first[0]}, kept aside`, found: 'it is gone' });
+  return first === undefined
+    ? null
+    : new Wrong({ expected: `${first[0]} to be preserved in quarantine`, found: 'it was deleted' });
 }
 
-/** The moments that leave the same image lie close together, so that an old one is hardly asked for again. */
-function remember<T>(looks: Map<string, T>, key: string, look: T): void {
+/**
+ * Adds a result to a cache, clearing the cache first if it is full. Crash points that leave the same image
+ * are close together, so old results are rarely needed again.
+ */
+function remember<T>(looks: Map<string, T>, key: string, result: T): void {
   if (looks.size >= REMEMBERED_MAX) looks.clear();
-  looks.set(key, look);
+  looks.set(key, result);
 }
 
 interface Opened {
@@ -173,7 +185,7 @@ interface Opened {
   readonly logs: ReadonlyMap<GroupId, LogStorage>;
 }
 
-/** What was shown is all there is. */
+/** Returns an expectation that accepts only the given recovered state. */
 function expectJust({ identity, groups }: Shown): Expectation {
   const { incarnation, boot, clusterId } = identity;
   const nothing = expectNothing([...groups.keys()]);

@@ -6,5 +6,8 @@ const compressor = (magic: number): Compressor => ({
   decompress: async (data, length) => unframe(data, magic, length),
 });
 
-/** The door of work without threads: long entries become shorter, as they do on a real machine. */
+/**
+ * Implements the `Work` platform interface without threads. Its compressors shorten long entries, as real
+ * ones do.
+ */
 export const packingWork: Work = { gzip: compressor(magics.gzip), zstd: compressor(magics.zstd) };

@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../../src/doors/clock.ts';
 
-/** Time that stands still until it is moved. */
+/** A simulated clock that advances only when `runNext` is called. */
 export class ProcessClock implements Clock {
   #nowMs = 0;
   #lastTimer = 0;
@@ -29,7 +29,11 @@ export class ProcessClock implements Clock {
     setImmediate(callback);
   }
 
-  /** Goes to the next timer that is due by then, and calls it back. @returns false when there is none. */
+  /**
+   * Advances the clock to the next timer that is due by `byMs`, and runs its callback.
+   *
+   * @returns False if there is no such timer.
+   */
   runNext(byMs = Number.POSITIVE_INFINITY): boolean {
     const [next] = this.#timers;
     if (next === undefined || next.dueMs > byMs) return false;

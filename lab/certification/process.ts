@@ -1,11 +1,14 @@
-/** One run of a program over a medium. What it has under way when it dies never settles. */
+/**
+ * The liveness, locks and pending syncs of one simulated process. Disk operations that are in progress when
+ * the process dies never settle.
+ */
 export class Process {
   alive = true;
-  /** Syncs that it waits for. */
+  /** The number of syncs in progress. */
   syncs = 0;
   readonly #locks = new Set<string>();
 
-  /** @returns false when it holds that folder already. */
+  /** @returns False if the process already holds the lock on this path. */
   lock(path: string): boolean {
     if (this.#locks.has(path)) return false;
     this.#locks.add(path);
@@ -21,8 +24,8 @@ export class Process {
   }
 
   /**
-   * What makes something durable. While `takesTime`, all that the program does without waiting for it comes first,
-   * so that whatever it should have waited for is not there yet.
+   * Runs an operation that makes data durable. If `takesTime` is true, the operation is delayed by one
+   * event-loop turn. Code that fails to await the sync then runs first, while the data is not durable yet.
    */
   async sync<T>(takesTime: boolean, body: () => T): Promise<T> {
     if (!this.alive) return never();
@@ -34,7 +37,9 @@ export class Process {
   }
 }
 
-/** The next turn of the event loop: by then all that waits for nothing but other promises has run to its end. */
+/**
+ * A wait for the next event-loop turn. By then, all code that depends only on other promises has finished.
+ */
 export class Turn {
   readonly come: Promise<void>;
   #immediate: NodeJS.Immediate | null = null;
@@ -45,7 +50,10 @@ export class Turn {
     });
   }
 
-  /** Nobody waits for it. One for each answer that came at once would pile up: no turn ends meanwhile. */
+  /**
+   * Cancels the wait. Without this, operations that complete immediately would each leave an immediate
+   * queued, because no event-loop turn ends between them.
+   */
   cancel(): void {
     if (this.#immediate !== null) clearImmediate(this.#immediate);
   }

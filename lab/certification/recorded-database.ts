@@ -1,7 +1,10 @@
 import { DatabaseContent, type TableChange } from '../world/simulated/database-content.ts';
 import type { DatabaseImage } from './image.ts';
 
-/** A simulated LevelDB that remembers every batch, so that it can be shown as it may come back. */
+/**
+ * A simulated LevelDB that records every batch, so that the states it could have after a crash can be
+ * reconstructed.
+ */
 export class RecordedDatabase extends DatabaseContent {
   readonly #batches: (readonly TableChange[])[] = [];
   #synced = 0;
@@ -31,12 +34,12 @@ export class RecordedDatabase extends DatabaseContent {
     return this.#batches.at(-1)?.length ?? 0;
   }
 
-  /** Batches that a power cut may take, the last first. */
+  /** The number of trailing batches that a power loss could discard. */
   get unsynced(): number {
     return this.#batches.length - this.#synced;
   }
 
-  /** With so many of the unsynced batches. */
+  /** Returns an image with all synced batches and the first `kept` unsynced ones. */
   image(kept = this.unsynced): DatabaseImage {
     return { batches: this.#batches.slice(0, this.#synced + kept), opens: this.opens };
   }

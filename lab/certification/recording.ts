@@ -24,13 +24,19 @@ import { show } from './shown.ts';
 import { describeWorkload, type Step, type Workload } from './workload.ts';
 import { asWrong, type Wrong } from './wrong.ts';
 
-/** Enough for whatever a storage does once it has been left alone for a while. */
+/**
+ * The simulated duration of a `wait` step. It is long enough for any background work that a storage does when
+ * idle.
+ */
 const WAIT_MS = 1000;
 const [first] = content.groups;
 
-/** What a power cut may leave after one record of the journal, and what must be there then. */
+/**
+ * The disk states that a power loss could leave after one journal record, and the state that the storage must
+ * recover from them.
+ */
 export interface Moment {
-  /** Records before the power cut. */
+  /** The number of journal records before the power loss. */
   readonly position: number;
   readonly states: readonly CrashState[];
   readonly complete: boolean;
@@ -45,17 +51,22 @@ export interface Stopped {
 export interface Recording {
   readonly workload: Workload;
   readonly journal: readonly JournalRecord[];
-  /** Of the last step alone: those before it are moments of shorter workloads. */
+  /**
+   * The crash points in the workload's last step. Those in earlier steps are covered by shorter workloads.
+   */
   readonly moments: readonly Moment[];
   readonly killed: Stopped;
   readonly closed: Stopped;
-  /** What it showed wrong though nothing but the workload befell it. */
+  /**
+   * A failure that occurred while running the workload itself, before any crash state or damage was tried.
+   * Null if there was none.
+   */
   readonly failure: Wrong | null;
 }
 
 /**
- * Runs a workload over a disk that keeps a journal, and enumerates what a power cut may leave after each record
- * of its last step.
+ * Runs a workload on a disk model that journals every operation, and enumerates the states that a power loss
+ * could leave after each operation of the last step.
  */
 export async function record(
   factory: StorageFactory,
@@ -75,7 +86,7 @@ class Recorder {
   readonly #moments: Moment[] = [];
   #expectation = expectNothing(content.groups);
   #enumerates = false;
-  /** When it is recorded next, the power goes. */
+  /** If set, the process loses power at the next journal record that matches this predicate. */
   #cutsAt: ((record: JournalRecord) => boolean) | null = null;
   #medium: Medium;
   #life: Life;
@@ -142,7 +153,8 @@ class Recorder {
       case 'append':
         return this.#write(first, content.appendTo(log, first));
       case 'append to all':
-        // Two in one log, pipelined, and one in another: they may share a commit.
+        // Two pipelined writes to one log and one write to another log, which the storage may combine into
+        // one commit.
         await Promise.all([
           this.#write(first, content.appendTo(log, first)),
           this.#write(first, content.appendTo(latestLog(this.#expectation, first), first)),
@@ -239,7 +251,9 @@ class Recorder {
     } while (clock.runNext(byMs));
   }
 
-  /** While a long entry is being written: what arrived of it is left to chance. */
+  /**
+   * Simulates power loss while a long entry is being written, and restarts on a randomly chosen crash state.
+   */
   async #cutThePower(place: number): Promise<void> {
     const chance = this.#random.stream(describeWorkload(this.#workload.slice(0, place + 1)));
     this.#cutsAt = ({ kind }) => kind === 'write' || kind === 'database write';
@@ -254,7 +268,7 @@ class Recorder {
     await this.#begin(this.#mediumOf(state?.image ?? this.#medium.durableImage()));
   }
 
-  /** Another process, after this one. */
+  /** Kills the current process and opens the storage in a new one. */
   async #begin(medium: Medium): Promise<void> {
     this.#life.kill();
     this.#medium = medium;
@@ -285,7 +299,10 @@ class Recorder {
     this.#moments.push({ position, states, complete, expectation: this.#expectation });
   }
 
-  /** A power cut comes at the end of its moment: all that was acknowledged until the next record counts. */
+  /**
+   * Updates the expectation of the latest crash point. Power may be lost just before the next journal record,
+   * so every write acknowledged until then must survive.
+   */
   #judgeLastMomentBy(expectation: Expectation): void {
     const last = this.#moments.pop();
     if (last !== undefined) this.#moments.push({ ...last, expectation });

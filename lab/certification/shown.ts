@@ -7,17 +7,17 @@ import type { Life } from './life.ts';
 import { exactEntry, type LogState, lastIndexOf } from './log-state.ts';
 import { Wrong } from './wrong.ts';
 
-/** Everything that an opened storage says it holds. */
+/** The complete state that was read from an opened storage. */
 export interface Shown {
   readonly identity: StorageIdentity;
   readonly groups: ReadonlyMap<GroupId, ShownGroup>;
 }
 
 export interface ShownGroup {
-  /** Of a damaged log: the part before what is missing. */
+  /** The recovered log. For a damaged log, only the entries before the first missing one. */
   readonly log: LogState;
   readonly damage: LogDamage | null;
-  /** What it says it holds after and between holes. */
+  /** The entries that a damaged log holds between and after its holes. */
   readonly beyond: readonly Entry[];
   readonly snapshot: ShownSnapshot | null;
 }
@@ -29,7 +29,12 @@ export interface ShownSnapshot {
 
 const everything = Number.MAX_SAFE_INTEGER;
 
-/** @throws Wrong when what it says of itself is not what it holds; else what the storage throws. */
+/**
+ * Reads the snapshot and log of every group from an opened storage.
+ *
+ * @throws CheckFailed if the storage's metadata disagrees with its entries. Errors from the storage are
+ *   passed on.
+ */
 export async function show(
   life: Life,
   instance: StorageInstance,
@@ -37,7 +42,8 @@ export async function show(
   const logs = new Map<GroupId, LogStorage>();
   const shown = new Map<GroupId, ShownGroup>();
   for (const group of groups) {
-    // As a node does: a snapshot that is lost is a hole in the log.
+    // Pass the snapshot to `openLog`, as a node does, so that a lost snapshot is reported as a hole in the
+    // log.
     const snapshot = await showSnapshot(life, instance, group);
     const log = await life.driven(instance.openLog(group, { snapshot: snapshot?.meta ?? null }));
     logs.set(group, log);
@@ -81,18 +87,21 @@ async function showSnapshot(
   return { meta, content: await life.driven(snapshots.read(meta, { offset: 0, length: meta.size })) };
 }
 
-/** Term runs, configurations and terms agree with the entries themselves. */
+/**
+ * Checks that the log's last index, term runs, `termAt` and list of configurations agree with the entries
+ * themselves.
+ */
 function checkOutline(log: LogStorage, state: LogState): void {
   const { lastIndex, runs, configurations } = log.recovered;
   if (lastIndexOf(state) !== lastIndex) {
-    throw new Wrong({ expected: `entries up to ${lastIndex}`, found: `as many as ${state.entries.length}` });
+    throw new Wrong({ expected: `entries up to ${lastIndex}`, found: `${state.entries.length} entries` });
   }
   for (const { index, term } of state.entries) {
     const run = runs.findLast(({ firstIndex }) => firstIndex <= index);
     if (run?.term === term && log.termAt(index) === term) continue;
     throw new Wrong({
-      expected: `term ${term} at entry ${index}, as the entry says`,
-      found: `${run?.term} in the runs, ${log.termAt(index)} when asked`,
+      expected: `term ${term} at entry ${index}, as stored in the entry`,
+      found: `${run?.term} in the term runs, ${log.termAt(index)} from termAt()`,
     });
   }
   const told = configurations.map(exactEntry);
@@ -100,6 +109,6 @@ function checkOutline(log: LogStorage, state: LogState): void {
   if (told.join('\n') === held.join('\n')) return;
   throw new Wrong({
     expected: `${held.length} configurations, as in the log`,
-    found: `${told.length} or others`,
+    found: `a different list of ${told.length} configurations`,
   });
 }

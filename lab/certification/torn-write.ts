@@ -1,14 +1,18 @@
 import { changed, type FileChange, written } from './medium-file.ts';
 
-/** What a disk writes whole or not at all. */
+/** The size of a sector, the unit that a disk writes atomically. */
 export const SECTOR_BYTES = 512;
-/** Of more sectors than this, not every subset: prefixes, one alone, and all but one. */
+/**
+ * For a write of up to this many sectors, every subset of sectors is tried. For a larger write, only the
+ * prefixes, each single sector, and all but one sector are.
+ */
 const EVERY_SUBSET_UP_TO = 3;
 
 /**
- * Every content that a file may have once one more unsynced change reached the medium not at all (the first), in
- * part, or wholly (the last). Of a write any set of sectors arrives. Where it makes the file longer, the new
- * length may arrive before the data does, which then reads as zeros; or the file ends anywhere in the new bytes.
+ * Returns the contents that a file could have after a power loss during one unsynced change. The first has
+ * none of the change, the last has all of it, and the others have a part. Any subset of a write's sectors may
+ * reach the disk. If the write extends the file, the new length may become durable before the data, which
+ * then reads as zeros, or the file may end anywhere within the new bytes.
  */
 export function outcomesOf(bytes: Uint8Array, change: FileChange): Uint8Array[] {
   if (change.kind === 'resize') return [bytes, changed(bytes, change)];
@@ -47,7 +51,7 @@ function sectorsOf(
   return sectors;
 }
 
-/** Of the places 0 .. `count - 1`. The empty one first. */
+/** Returns subsets of the positions 0 to `count - 1`, starting with the empty set. */
 function subsets(count: number): number[][] {
   const places = Array.from({ length: count }, (_, place) => place);
   if (count <= EVERY_SUBSET_UP_TO) {

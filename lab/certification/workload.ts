@@ -1,4 +1,7 @@
-/** What a workload is made of. Each step is one thing that a replica does with its storage, or that befalls it. */
+/**
+ * The steps that workloads are built from. Each is one thing that a replica does with its storage, or one
+ * kind of restart.
+ */
 export const steps = [
   'append',
   'append to all',
@@ -21,7 +24,10 @@ export function describeWorkload(workload: Workload): string {
   return ['open', ...workload].join(', ');
 }
 
-/** Whether the step does anything after these: else the workload without it shows as much. */
+/**
+ * Returns whether `step` has any effect after the steps in `before`. If it has none, the workload without it
+ * tests the same behaviour.
+ */
 export function isUseful(before: Workload, step: Step): boolean {
   const last = before.at(-1);
   const writes = before.some(

@@ -1,4 +1,4 @@
-/** A storage did what none may do. */
+/** Thrown when the storage under test violates the storage contract. */
 export class Wrong extends Error {
   readonly expected: string;
   readonly found: string;
@@ -9,7 +9,10 @@ export class Wrong extends Error {
   }
 }
 
-/** Whatever else a storage throws is wrong where it must open, read and write. */
+/**
+ * Converts any error to a `CheckFailed`. Use it where the storage is required to open, read and write without
+ * errors.
+ */
 export function asWrong(error: unknown): Wrong {
   if (error instanceof Wrong) return error;
   const found = error instanceof Error ? `${error.name}: ${error.message}` : String(error);

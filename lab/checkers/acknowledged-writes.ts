@@ -7,13 +7,15 @@ import { type Applied as AppliedEntry, appliedCommand } from './applied-command.
 import { type Checker, endsProcess, type Violation, type WorldObservation } from './checker.ts';
 
 /**
- * The durability oracle: at the end, the running replicas have applied the entry of every write and
- * compare-and-set that a client was told of, and no command was applied at two indexes. Commands are
- * recognised by their values, of which the workload uses each once. What a state machine was restored from
- * stands for every entry up to there.
+ * Checks that no acknowledged write is lost. At the end of the run, the running replicas must have applied
+ * the entry of every write and compare-and-set that was acknowledged to a client, and no command may have
+ * been applied at two indexes. Commands are identified by their values, which are unique in the workload. A
+ * state machine that was restored from a snapshot counts as having applied every entry up to the snapshot's
+ * index.
  *
- * Does not check: replicas that merely lag (the runner waits for agreement), replicas that are down at
- * the end, reads, and the content of snapshots (replica-equality does, by a digest of what was restored).
+ * Does not check: replicas that only lag behind (the runner waits for them to converge), replicas that are
+ * down at the end, reads, or the content of snapshots (replica-equality checks that with a digest of the
+ * restored state).
  */
 export class AcknowledgedWrites implements Checker {
   readonly name = 'acknowledged-writes';
@@ -21,11 +23,11 @@ export class AcknowledgedWrites implements Checker {
   readonly watches = ['opened', 'applied', 'restored', 'stopped'] as const;
   readonly #history: History;
   readonly #decode: (payload: Uint8Array) => unknown;
-  /** Per running state machine. */
+  /** The entries that each running state machine has applied, by replica. */
   readonly #applied = new Map<NodeId, Applied>();
   readonly #indexOf = new Map<number, Index>();
 
-  /** @param decode - the codec by which the replicas encode commands. */
+  /** @param decode - Decodes a command with the codec that the replicas use. */
   constructor(history: History, decode: (payload: Uint8Array) => unknown) {
     this.#history = history;
     this.#decode = decode;
@@ -83,7 +85,7 @@ export class AcknowledgedWrites implements Checker {
     if (payload === null) return null;
     const command = this.#decode(payload);
     if (!isKvCommand(command)) {
-      return `${replica} applied entry ${entry.index}, which is no command of the workload`;
+      return `${replica} applied entry ${entry.index}, which is not a command of the workload`;
     }
     applied?.values.set(entry.index, command.value);
     const known = this.#indexOf.get(command.value);
@@ -94,7 +96,7 @@ export class AcknowledgedWrites implements Checker {
     return null;
   }
 
-  /** null when it is where it should be. */
+  /** Explains how the write of this value was lost. Returns null if the write is intact. */
   #whereLost(value: number): string | null {
     const index = this.#indexOf.get(value);
     if (index === undefined) return 'no replica ever applied it';
@@ -103,16 +105,17 @@ export class AcknowledgedWrites implements Checker {
       if (applied.lastIndex < index) continue;
       reached = true;
       if (index <= applied.restoredIndex) continue;
-      if (applied.values.get(index) !== value) return `${replica} applied something else as entry ${index}`;
+      if (applied.values.get(index) !== value)
+        return `${replica} applied a different command as entry ${index}`;
     }
     return reached ? null : `no running replica has applied entry ${index} any more`;
   }
 }
 
 interface Applied {
-  /** Everything up to here came in a snapshot; 0 when none was restored. */
+  /** The index of the snapshot that the state machine was restored from, or 0 if it was not restored. */
   readonly restoredIndex: Index;
   lastIndex: Index;
-  /** By the index, for what was applied one by one. */
+  /** The value of each command that was applied from the log (not restored from a snapshot), by index. */
   readonly values: Map<Index, number>;
 }

@@ -18,37 +18,40 @@ import type { StateDigest } from './replica-equality.ts';
 import { ReplicaEquality } from './replica-equality.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
 
-/** What the checkers of the key-value workload need besides the observations. */
+/** The inputs that the checkers of the key-value workload need in addition to the observations. */
 export interface StandardCheckersOptions {
   readonly history: History;
-  /** The codec by which the replicas encode commands. */
+  /** Decodes a command with the codec that the replicas use. */
   readonly decodeCommand: (payload: Uint8Array) => unknown;
-  /** How they keep results for the retries of sessions; null when the clients use none. */
+  /** Decodes a result that a session stored for retries. Null if the clients do not use sessions. */
   readonly decodeResult: ((result: Uint8Array) => unknown) | null;
-  /** Of the replica's present state machine; null when it runs none. */
+  /** Returns the digest of the replica's current state machine, or null if the replica is not running one. */
   readonly digestOf: (replica: NodeId) => StateDigest | null;
 }
 
 /**
- * | checker               | property                                    | source            |
- * |-----------------------|---------------------------------------------|-------------------|
- * | election-safety       | one leader per term                         | paper 5.2         |
- * | leader-append-only    | a leader only appends                       | paper 5.3         |
- * | log-matching          | same index and term, same log up to there   | paper 5.3         |
- * | leader-completeness   | later leaders hold what was committed       | paper 5.4.3       |
- * | state-machine-safety  | same entry applied at an index, in order    | paper 5.4.3       |
- * | monotone              | term, vote, commit, applied never go back   | paper 5.1 to 5.3  |
- * | durable-before-send   | no promise before it is durable             | paper, figure 2   |
- * | persisted-survives    | a reopened storage holds what it said       | paper, figure 2   |
- * | damage-remembered     | what a disk lost still binds its replica    | paper 5.4.1       |
- * | commit-quorum         | committed by a durable quorum, own term     | paper 5.3, 5.4.2  |
- * | configuration-overlap | no two quorums decide apart, same everywhere | dissertation 4    |
- * | replica-equality      | equal state at equal index                  | paper 2           |
- * | acknowledged-writes   | nothing acknowledged lost, nothing twice    | dissertation 6.3  |
- * | exactly-once          | retried in a session, applied once          | dissertation 6.3  |
- * | linearizability       | as if there were one copy                   | Herlihy, Wing     |
+ * Creates the safety checkers that apply to every run of the key-value workload.
  *
- * `exactly-once` is among them when the clients use sessions. The order is that of diagnosis: when one step breaks several, the first is nearest to the cause.
+ * | checker               | property                                         | source           |
+ * |-----------------------|--------------------------------------------------|------------------|
+ * | election-safety       | at most one leader per term                      | paper 5.2        |
+ * | leader-append-only    | a leader only appends                            | paper 5.3        |
+ * | log-matching          | same index and term imply the same log prefix    | paper 5.3        |
+ * | leader-completeness   | later leaders hold every committed entry         | paper 5.4.3      |
+ * | state-machine-safety  | the same entry is applied at an index, in order  | paper 5.4.3      |
+ * | monotone              | term, vote, commit and applied never regress     | paper 5.1 to 5.3 |
+ * | durable-before-send   | votes and acknowledgements are durable when sent | paper, figure 2  |
+ * | persisted-survives    | a reopened storage holds what it acknowledged    | paper, figure 2  |
+ * | damage-remembered     | entries lost to damage still restrict voting     | paper 5.4.1      |
+ * | commit-quorum         | a commit needs a durable quorum and current term | paper 5.3, 5.4.2 |
+ * | configuration-overlap | quorums overlap; configurations agree everywhere | dissertation 4   |
+ * | replica-equality      | equal state at equal index                       | paper 2          |
+ * | acknowledged-writes   | no acknowledged write is lost or applied twice   | dissertation 6.3 |
+ * | exactly-once          | a command retried in a session is applied once   | dissertation 6.3 |
+ * | linearizability       | the cluster behaves like a single copy           | Herlihy, Wing    |
+ *
+ * `exactly-once` is included only if the clients use sessions. The returned list is ordered for diagnosis:
+ * when one step violates several properties, the first violation is the closest to the root cause.
  */
 export function standardCheckers(options: StandardCheckersOptions): Checker[] {
   const { decodeResult } = options;

@@ -1,10 +1,13 @@
 import { ReplicaBooks } from './replica-book.ts';
 
-/** A checker that holds what replicas do against what their disks were given to write. */
+/**
+ * The base class of checkers that compare a replica's actions with its shadow state: the lab's own record of
+ * the writes issued to the replica's storage.
+ */
 export abstract class BookedChecker {
   /**
-   * As they were before the observation that is looked at. Whoever passes observations on keeps them: one set of books for all
-   * checkers.
+   * The shadow states of all replicas, as they were before the observation being checked. The `CheckerSet`
+   * updates them and shares one instance among all of its checkers.
    */
   books = new ReplicaBooks();
 }

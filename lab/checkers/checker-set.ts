@@ -3,18 +3,21 @@ import { BookedChecker } from './booked-checker.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 import { ReplicaBooks } from './replica-book.ts';
 
-/** How one checker fared. */
+/** The result of one checker in one run. */
 export interface CheckerResult {
   readonly name: string;
   readonly property: string;
   readonly passed: boolean;
 }
 
-/** Runs checkers side by side. One that found something is not asked again; the others go on. */
+/**
+ * Runs several checkers on the same observations. A checker that reports a violation is not called again; the
+ * others continue.
+ */
 export class CheckerSet {
   readonly #all: readonly Checker[];
   #asked: readonly Checker[];
-  /** Of those that are asked, by what of a replica they look at. */
+  /** A cache of the active checkers that watch each kind of replica observation. */
   readonly #watching = new Map<Observation['kind'], readonly Checker[]>();
   readonly #violations: Violation[] = [];
   readonly #books = new ReplicaBooks();
@@ -25,12 +28,12 @@ export class CheckerSet {
     for (const checker of checkers) if (checker instanceof BookedChecker) checker.books = this.#books;
   }
 
-  /** Everything found so far, oldest first. */
+  /** All violations found so far, oldest first. */
   get violations(): readonly Violation[] {
     return this.#violations;
   }
 
-  /** @returns the first thing found at this step, or null. */
+  /** @returns The first violation found for this observation, or null. */
   observe(observation: WorldObservation): Violation | null {
     let first: Violation | null = null;
     for (const checker of this.#askedAbout(observation)) {
@@ -43,7 +46,11 @@ export class CheckerSet {
     return first;
   }
 
-  /** Call it once, when the cluster is quiet. @returns the first thing found, or null. */
+  /**
+   * Runs the end-of-run checks. Call it once, when the cluster is idle.
+   *
+   * @returns The first violation found, or null.
+   */
   finish(atMs: number): Violation | null {
     let first: Violation | null = null;
     for (const checker of this.#asked) {
@@ -60,7 +67,10 @@ export class CheckerSet {
     return this.#all.map(({ name, property }) => ({ name, property, passed: !failed.has(name) }));
   }
 
-  /** Most look at little of what is seen thousands of times a second. */
+  /**
+   * Returns the checkers that watch this kind of observation. Filtering saves time, because there are
+   * thousands of observations per second and most checkers watch only a few kinds.
+   */
   #askedAbout(world: WorldObservation): readonly Checker[] {
     if (world.kind !== 'replica') return this.#asked;
     const { kind } = world.observation;
@@ -72,7 +82,10 @@ export class CheckerSet {
     return watching;
   }
 
-  /** Leaves the list that is being iterated as it is. */
+  /**
+   * Records a violation and deactivates its checker. The list of active checkers is replaced, not mutated,
+   * because the caller is iterating over it.
+   */
   #note(checker: Checker, violation: Violation): void {
     this.#violations.push(violation);
     this.#asked = this.#asked.filter((other) => other !== checker);

@@ -3,8 +3,9 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { RottenFiles } from '../scenario/scenario.ts';
 
 /**
- * One thing that happened in the world, in the one order the world has. `replica` names the machine it
- * happened on: the id of the replica there, but for a double, which runs under the id of another machine's.
+ * One event of a run, passed to the checkers in a single total order. `replica` names the machine on which
+ * the event happened. That name equals the id of the replica on the machine, except for a duplicate replica,
+ * which runs under the id of another machine's replica.
  */
 export type WorldObservation =
   | {
@@ -13,9 +14,11 @@ export type WorldObservation =
       readonly kind: 'replica';
       readonly observation: Observation;
     }
-  /** The process died; everything in its memory is gone. `power`: unsynced bytes too. */
+  /** The process died and lost everything in memory. If `power` is true, unsynced writes are lost too. */
   | { readonly atMs: number; readonly replica: NodeId; readonly kind: 'crashed'; readonly power: boolean }
-  /** Durable places of these files changed on the disk. Whatever was there may be found missing from now on. */
+  /**
+   * Bit rot changed durable data in these files. From now on, the storage may report that data as missing.
+   */
   | {
       readonly atMs: number;
       readonly replica: NodeId;
@@ -23,41 +26,56 @@ export type WorldObservation =
       readonly what: RottenFiles;
       readonly places: number;
     }
-  /** After a crash: the disk was emptied. Whoever opens a storage there next is another server. */
+  /**
+   * The disk was wiped after a crash. The next storage opened on it has a new incarnation, so it counts as a
+   * different server.
+   */
   | { readonly atMs: number; readonly replica: NodeId; readonly kind: 'wiped' }
-  /** After a crash: the disk holds again what it held at an earlier moment. What came later never was. */
+  /** The disk was rolled back to an earlier state after a crash. All later writes are gone. */
   | { readonly atMs: number; readonly replica: NodeId; readonly kind: 'rolled-back' };
 
-/** Whether the process there is dead after this, and everything in its memory gone; a disk may change under a live one. */
+/**
+ * Returns whether the machine's process is dead, and its memory lost, after this event. Bit rot does not
+ * count, because it can affect the disk of a running process.
+ */
 export function endsProcess({ kind }: WorldObservation): boolean {
   return kind === 'crashed' || kind === 'wiped' || kind === 'rolled-back';
 }
 
-/** What a checker found, in one sentence with names and numbers. */
+/**
+ * A property violation found by a checker, with a one-sentence message that names the replicas and values
+ * involved.
+ */
 export interface Violation {
   readonly checker: string;
   readonly sentence: string;
   readonly atMs: number;
-  /** Nothing is known to be wrong, nor to be right: the question was too hard. */
+  /** Set if the result is inconclusive: the checker could neither confirm nor refute the property. */
   readonly undecided?: true;
-  /** Something took longer than this, up to `atMs`. Absent where it is wrong however long it took. */
+  /** The time limit that was exceeded at `atMs`. Absent if the violation does not depend on timing. */
   readonly withinMs?: number;
-  /** On real processes: the machine let one of them wait for a good part of that time. Nothing is known then. */
+  /**
+   * Set in runs on real processes if the host stalled one of the processes for much of `withinMs`, which
+   * makes the result inconclusive.
+   */
   readonly withheld?: true;
 }
 
 /**
- * Looks at every step of a cluster, incrementally: the cost of one observation does not grow with the
- * length of the run. A checker that found something is not asked again.
+ * Checks one property after every step of a cluster. Checking is incremental: the cost of one observation
+ * does not grow with the length of the run. A checker that reports a violation is not called again.
  */
 export interface Checker {
-  /** Kebab-case, for example `election-safety`. */
+  /** The checker's name in kebab-case, for example `election-safety`. */
   readonly name: string;
-  /** The property in one sentence, with its source. */
+  /** The checked property in one sentence, with a reference to its source. */
   readonly property: string;
-  /** What of all that replicas do it looks at. What befalls machines it always hears of. Default: everything. */
+  /**
+   * The kinds of replica observation that the checker receives. Default: all kinds. Machine events, such as
+   * crashes and wipes, are always delivered.
+   */
   readonly watches?: readonly Observation['kind'][];
   observe(observation: WorldObservation): Violation | null;
-  /** After the run, all faults healed and the cluster quiet. */
+  /** Runs the final check. Called after the run, when all faults are healed and the cluster is idle. */
   finish(atMs: number): Violation | null;
 }

@@ -8,20 +8,22 @@ import { LogTerms } from './log-terms.ts';
 import type { ReplicaBook } from './replica-book.ts';
 
 /**
- * Whoever moves the commit index beyond what was known to be committed must be a leader, must land on an
- * entry of its own term (figure 8: an older one may still be overwritten, however many hold it), and a
- * majority of voters, and of outgoing voters while there are any, must hold that entry durably by our own
- * books. Whoever follows must take the same entries for committed.
+ * Checks the commit rule. A replica that advances the commit index beyond the highest known committed index
+ * must be a leader, and the entry at the new index must be from the leader's own term (figure 8: an entry
+ * from an older term can still be overwritten, however many replicas hold it). According to the lab's shadow
+ * state, a majority of the voters must hold that entry durably, and so must a majority of the outgoing voters
+ * in a joint configuration. Any other replica may only mark those same entries as committed.
  *
- * Only the pairs that the leader's configuration lists count, learners never. A leader may commit and enter
- * the next configuration in one drain: it is enough that one in force during that drain agrees.
+ * Only the member identities (id and incarnation) that the leader's configuration lists as voters count;
+ * learners never do. A leader can commit and switch to the next configuration within one step, so a quorum of
+ * any configuration that was in force during the step is enough.
  *
- * Does not check: whether the configuration itself is the right one (configuration-overlap does).
+ * Does not check: whether the configuration itself is correct (configuration-overlap does).
  */
 export class CommitQuorum extends BookedChecker implements Checker {
   readonly name = 'commit-quorum';
   readonly property =
-    'An entry is committed only when a quorum holds it durably, in the term of the leader (paper 5.3, 5.4.2).';
+    "An entry is committed only when a quorum holds it durably and it is from the leader's term (paper 5.3, 5.4.2).";
   readonly watches = ['opened', 'raft-event', 'stopped', 'step'] as const;
   readonly #committed = new LogTerms();
   readonly #previous = new Map<NodeId, Previous>();
@@ -57,7 +59,7 @@ export class CommitQuorum extends BookedChecker implements Checker {
     const ledTerm = state.role === 'leader' ? state.hardState.term : null;
     let sentence: string | null = null;
     if (state.commitIndex > previous.commitIndex) {
-      // A leader that commits and steps down within one drain is seen as a follower.
+      // A leader that commits and steps down within one step is observed as a follower.
       sentence = this.#checkAdvance(book, state, ledTerm ?? previous.ledTerm, previous);
     }
     previous.configurationIndex = state.configurations.at(-1)?.index ?? 0;
@@ -70,7 +72,10 @@ export class CommitQuorum extends BookedChecker implements Checker {
     return null;
   }
 
-  /** A leader that stops in the middle of a step shows no state of it, and others may have heard what it committed. */
+  /**
+   * Records entries as committed without checking them. A leader that stops in the middle of a step never
+   * reports its state for that step, but other replicas may already have received its new commit index.
+   */
   #believe(book: ReplicaBook | null, commitIndex: Index): void {
     for (let index = this.#committed.lastIndex + 1; index <= commitIndex; index += 1) {
       const term = book?.issued.termAt(index) ?? null;
@@ -87,31 +92,35 @@ export class CommitQuorum extends BookedChecker implements Checker {
   ): string | null {
     const { commitIndex } = state;
     const term = book.issued.termAt(commitIndex);
-    const took = `${book.identity.id} took entry ${commitIndex}`;
-    if (term === null) return `${took} for committed, but its log ends at ${book.issued.lastIndex}`;
+    const took = `${book.identity.id} marked entry ${commitIndex}`;
+    if (term === null) return `${took} as committed, but its log ends at ${book.issued.lastIndex}`;
     const known = this.#committed.termAt(commitIndex);
     if (known !== null) {
       return known === term
         ? null
-        : `${took} of term ${term} for committed, but the committed one is of term ${known}`;
+        : `${took} of term ${term} as committed, but the committed entry at that index has term ${known}`;
     }
     if (ledTerm === null) {
-      return `${took} of term ${term} for committed, but no leader has committed beyond ${this.#committed.lastIndex}`;
+      return `${took} of term ${term} as committed, but no leader has committed beyond ${this.#committed.lastIndex}`;
     }
     if (term !== ledTerm) {
-      return `${took} of term ${term} for committed while it led term ${ledTerm}, by counting replicas of an old term`;
+      return `${took} of term ${term} as committed while it led term ${ledTerm}, by counting the replicas of an entry from an older term`;
     }
     const lacking =
       this.#lackingHalf(book, state, previous) ??
       this.#lackingQuorum(state, previous.configurationIndex, commitIndex, term);
-    if (lacking !== null) return `${took} of term ${term} for committed, but ${lacking}`;
+    if (lacking !== null) return `${took} of term ${term} as committed, but ${lacking}`;
     for (let index = this.#committed.lastIndex + 1; index <= commitIndex; index += 1) {
       this.#committed.append(book.issued.termAt(index) ?? term);
     }
     return null;
   }
 
-  /** A joint configuration is left as soon as it is committed, in the same step: both halves of what was in force have to hold it. */
+  /**
+   * Checks that a newly committed joint configuration is held by majorities of both its voter sets. This
+   * needs a separate check because the leader leaves a joint configuration in the same step in which it
+   * commits it. Returns a description of the missing majority, or null.
+   */
   #lackingHalf(
     book: ReplicaBook,
     { configurations, commitIndex }: RaftState,
@@ -124,7 +133,10 @@ export class CommitQuorum extends BookedChecker implements Checker {
     return this.#missing(configuration, index, book.issued.termAt(index) ?? 0)[0] ?? null;
   }
 
-  /** null when a configuration in force since the last step agrees; else what the latest one lacks. */
+  /**
+   * Returns null if the entry has a quorum in some configuration that was in force since the last step.
+   * Otherwise describes the majority that is missing in the latest configuration.
+   */
   #lackingQuorum(state: RaftState, since: Index, index: Index, term: Term): string | null {
     let lacking: string | null = 'no configuration is in force';
     for (const { configuration, index: from } of [...state.configurations].reverse()) {
@@ -140,8 +152,8 @@ export class CommitQuorum extends BookedChecker implements Checker {
     return [voters, outgoing].flatMap((half) => {
       const holders = half.filter((voter) => this.#holds(voter, index, term));
       if (half.length === 0 || holders.length * 2 > half.length) return [];
-      const names = holders.map((holder) => holder.id).join(', ') || 'nobody';
-      return [`of ${half.length} voters only ${names} held it durably`];
+      const names = holders.map((holder) => holder.id).join(', ');
+      return [`of ${half.length} voters ${names === '' ? 'none' : `only ${names}`} held it durably`];
     });
   }
 
@@ -150,12 +162,15 @@ export class CommitQuorum extends BookedChecker implements Checker {
   }
 }
 
-/** What a replica was seen to be at its last step. */
+/** The state of a replica as observed at its previous step. */
 interface Previous {
   ledTerm: Term | null;
   commitIndex: Index;
-  /** By its events, which come before the step that they are part of. */
+  /**
+   * The commit index from the replica's latest `commit-advanced` event. Events are observed before the step
+   * that they belong to.
+   */
   toldCommitIndex: Index;
-  /** Of the configuration then in force. */
+  /** The log index of the configuration that was in force at that step. */
   configurationIndex: Index;
 }

@@ -8,41 +8,51 @@ export interface LoggedConfiguration {
   readonly configuration: Configuration;
 }
 
-/** The configurations in one replica's log, in order, and that of its floor: our own account of them. */
+/**
+ * The checker's own record of the configurations in one replica's log, in log order, and of the configuration
+ * at the log's floor (compaction point).
+ */
 export class ConfigurationLog {
   #floor: Configuration | null;
   #entries: LoggedConfiguration[];
-  /** Those of a damaged log that lie after the first thing missing. */
+  /** The configurations that lie beyond the first missing entry of a damaged log. */
   #missing: LoggedConfiguration[] = [];
 
-  /** @param earlier - of the same disk, before it was opened anew. */
+  /** @param earlier - The record for the same disk before its storage was reopened. */
   constructor({ floor, configurations, lastIndex, damage }: RecoveredLog, earlier?: ConfigurationLog) {
     this.#floor = floor.configuration;
     this.#entries = configurations.map(({ index, configuration }) => ({ index, configuration }));
     if (damage === null || earlier === undefined) return;
-    // With the snapshot below its floor a log loses the entry of the configuration that was in force there.
+    // A log that loses its snapshot also loses the entry of the configuration that was in force at its
+    // compaction point.
     const ofFloor = earlier.#floor === null ? [] : [logged(earlier.#floor)];
     const known = [...ofFloor, ...earlier.#entries, ...earlier.#missing];
     this.#missing = known.filter(({ index }) => index > lastIndex);
   }
 
-  /** Peers gave back what was missing, up to this entry. */
+  /** Records that peers have repaired the missing entries up to and including `through`. */
   repaired(through: Index): void {
     this.#entries.push(...this.#missing.filter(({ index }) => index <= through));
     this.#missing = [];
   }
 
-  /** The one in force, committed or not (dissertation 4.1); null before the first. */
+  /**
+   * The configuration in force, whether or not it is committed (dissertation 4.1). Null before the first
+   * configuration.
+   */
   get last(): Configuration | null {
     return this.#entries.at(-1)?.configuration ?? this.#floor;
   }
 
-  /** Those of entries after `from` up to `through`. */
+  /** Returns the configurations with an index greater than `from` and at most `through`. */
   between(from: Index, through: Index): LoggedConfiguration[] {
     return this.#entries.filter(({ index }) => index > from && index <= through);
   }
 
-  /** @param floorReplaces - the log does not hold the entry at the write's floor: all of it goes. */
+  /**
+   * @param floorReplaces - True if the log does not hold the entry at the write's floor (compaction point),
+   *   so that the write discards the entire log.
+   */
   write({ floor, cutFrom, entries }: WriteEffect, floorReplaces: boolean): void {
     if (floor?.configuration) {
       this.#floor = floor.configuration;
@@ -58,7 +68,7 @@ export class ConfigurationLog {
   }
 }
 
-/** Its id begins with the index of its entry. */
+/** Pairs a configuration with its log index, which is the first part of the configuration's id. */
 function logged(configuration: Configuration): LoggedConfiguration {
   return { index: Number.parseInt(configuration.id, 10), configuration };
 }

@@ -12,32 +12,34 @@ import { configurationDigest } from './entry-digest.ts';
 import { disjointQuorums, isQuorum, mayFollow, pairOf } from './quorums.ts';
 
 /**
- * What makes a change of the membership safe (dissertation, chapter 4):
+ * Checks the conditions that make membership changes safe (dissertation, chapter 4):
  *
- * - a replica goes by the latest configuration of its log, committed or not;
- * - a committed configuration is the same everywhere, in logs, floors and snapshots;
- * - each follows from the one before it, by way of a joint configuration where voters change;
- * - a leader was elected by a quorum of the configuration it goes by, of listed pairs alone, and that
- *   configuration has no quorum apart from those of what was committed before its term;
- * - an incarnation that was replaced is never listed again.
+ * - A replica uses the latest configuration in its log, whether or not it is committed.
+ * - A committed configuration is the same on all replicas, in logs, compaction points and snapshots.
+ * - Each configuration is a valid successor of the previous one. A change of voters goes through a joint
+ *   configuration.
+ * - A leader was elected by a quorum of the configuration that it uses, counting only the listed member
+ *   identities (id and incarnation). Every quorum of that configuration overlaps every quorum of the last
+ *   configuration committed before the leader's term.
+ * - An incarnation that was replaced is never listed again.
  *
- * Does not check: commits (commit-quorum does, by the same sets), and whether a change that was asked for
- * comes about.
+ * Does not check: commits (commit-quorum does, with the same voter sets), or whether a requested change
+ * completes.
  */
 export class ConfigurationOverlap extends BookedChecker implements Checker {
   readonly name = 'configuration-overlap';
   readonly property =
-    'Configurations follow each other so that no two quorums decide apart, and are the same everywhere (dissertation 4.1 to 4.3).';
+    'The quorums of successive configurations overlap, and all replicas agree on the configurations (dissertation 4.1 to 4.3).';
   readonly watches = ['opened', 'write', 'snapshot-stored', 'raft-event', 'sent', 'step'] as const;
   readonly #logs = new Map<NodeId, ConfigurationLog>();
-  /** Committed ones in order. */
+  /** The committed configurations, in log order. */
   readonly #committed: LoggedConfiguration[] = [];
   #committedIndex: Index = 0;
-  /** The term of whoever committed last. */
+  /** The highest term in which a replica advanced the cluster's commit index. */
   #committedTerm: Term = 0;
-  /** Pairs that a committed configuration has retired. */
+  /** The member identities that a committed configuration has retired. */
   readonly #retired = new Set<string>();
-  /** By term and candidate, the pairs that granted it their vote. */
+  /** The member identities that granted their vote, keyed by term and candidate. */
   readonly #votes = new Map<string, Set<string>>();
   readonly #seen = new Map<NodeId, Seen>();
 
@@ -91,7 +93,7 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
     const replaces = floor !== undefined && terms?.termAt(floor.index) !== floor.term;
     this.#logs.get(replica)?.write(write, replaces);
     if (floor) {
-      const lets = `${replica} lets its log begin`;
+      const lets = `${replica} compacted its log so that it begins`;
       const sentence = this.#checkCopy(lets, floor.index, floor.configuration);
       if (sentence !== null) return sentence;
     }
@@ -99,16 +101,20 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
       if (entry.kind !== 'configuration') continue;
       const { index, configuration } = entry;
       const wrote = `${replica} wrote configuration ${configuration.id} as entry ${index} of term ${entry.term}`;
-      if (configuration.id !== configurationIdOf(entry)) return `${wrote}, which should be its id`;
+      if (configuration.id !== configurationIdOf(entry))
+        return `${wrote}, but the id does not match that index and term`;
       const back = members(configuration).find((member) => this.#retired.has(pairOf(member)));
       if (back && index > this.#committedIndex) {
-        return `${wrote}, and it lists ${back.id} as incarnation ${back.incarnation}, which was replaced for ever`;
+        return `${wrote}, and it lists ${back.id} as incarnation ${back.incarnation}, which was permanently replaced`;
       }
     }
     return null;
   }
 
-  /** What stands for the log up to an index must carry the configuration that was in force there. */
+  /**
+   * Checks that a snapshot or compaction point at `index` carries the configuration that was in force at that
+   * index.
+   */
   #checkCopy(did: string, index: Index, configuration: Configuration | null): string | null {
     if (index === 0 || index > this.#committedIndex) return null;
     const expected = this.#committed.findLast((one) => one.index <= index)?.configuration;
@@ -130,9 +136,10 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
     if (!log || !seen) return null;
     const inForce = state.configurations.at(-1)?.configuration ?? emptyConfiguration;
     const logged = log.last ?? emptyConfiguration;
-    // What is not handed to the storage yet is not in our books.
+    // The checker only knows about entries issued to the storage, so skip the comparison while some are
+    // unissued.
     if (!state.unissued && inForce.id !== logged.id) {
-      return `${replica} goes by configuration ${inForce.id}, but the latest in its log is ${logged.id}: ${describe(logged)}`;
+      return `${replica} uses configuration ${inForce.id}, but the latest in its log is ${logged.id}: ${describe(logged)}`;
     }
     let sentence: string | null = null;
     if (state.commitIndex > seen.commitIndex) {
@@ -149,14 +156,17 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
     return sentence;
   }
 
-  /** Takes what a replica takes for committed, and holds it against what others did. */
+  /**
+   * Records the configurations that a replica has just marked as committed, and compares them with those that
+   * other replicas committed.
+   */
   #commit(replica: NodeId, configurations: readonly LoggedConfiguration[]): string | null {
     for (const { index, configuration } of configurations) {
-      const took = `${replica} took configuration ${configuration.id} for committed`;
+      const took = `${replica} marked configuration ${configuration.id} as committed`;
       if (index <= this.#committedIndex) {
         const known = this.#committed.find((one) => one.index === index);
         if (known && sameConfiguration(known.configuration, configuration)) continue;
-        return `${took}, but at entry ${index} ${known ? `it is ${known.configuration.id}` : 'there is none'}`;
+        return `${took}, but entry ${index} was already committed with ${known ? `a different configuration ${known.configuration.id}` : 'no configuration'}`;
       }
       const before = this.#committed.at(-1)?.configuration;
       this.#committed.push({ index, configuration });
@@ -176,7 +186,7 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
     const committed = this.#committed.at(-1)?.configuration ?? emptyConfiguration;
     if (!newlyElected && before.inForce === inForce.id && before.committed === committed.id) return null;
     seen.leads = { term, inForce: inForce.id, committed: committed.id };
-    const by = `${replica} leads term ${term} by configuration ${inForce.id}, ${describe(inForce)}`;
+    const by = `${replica} leads term ${term} with configuration ${inForce.id}, ${describe(inForce)}`;
     if (newlyElected) {
       const votes = new Set([pairOf(self), ...(this.#votes.get(candidacy(term, self)) ?? [])]);
       if (!isQuorum(inForce, votes)) {
@@ -187,14 +197,17 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
     const apart = disjointQuorums(inForce, committed);
     if (apart === null) return null;
     const [here, there] = apart.map((pairs) => pairs.map(nameOf).join(', '));
-    return `${by}, but ${committed.id} is committed, ${describe(committed)}: ${here} and ${there} could decide apart`;
+    return `${by}, but ${committed.id} is committed, ${describe(committed)}: ${here} and ${there} are disjoint quorums`;
   }
 }
 
-/** What a replica was seen to be at its last step. */
+/** The state of a replica as observed at its last step. */
 interface Seen {
   commitIndex: Index;
-  /** By which configurations it was judged as a leader; null: it leads nobody. */
+  /**
+   * The term and configurations for which the replica's leadership was last checked. Null if the replica is
+   * not a leader.
+   */
   leads: {
     readonly term: Term;
     readonly inForce: ConfigurationId;
@@ -215,7 +228,7 @@ function sameConfiguration(a: Configuration, b: Configuration): boolean {
 }
 
 function describe({ voters, outgoing, learners }: Configuration): string {
-  const named = (set: readonly { id: NodeId }[]): string => set.map(({ id }) => id).join(' ') || 'nobody';
+  const named = (set: readonly { id: NodeId }[]): string => set.map(({ id }) => id).join(' ') || 'none';
   return (
     `voters ${named(voters)}` +
     (outgoing.length === 0 ? '' : ` with outgoing ${named(outgoing)}`) +

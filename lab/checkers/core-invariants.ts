@@ -2,12 +2,13 @@ import { checkInvariants } from '../../src/raft/invariants.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
 /**
- * What holds within one core at every moment, by its own account of itself. It sees no other replica and no disk, and says
- * nothing of what a core did wrong without getting confused.
+ * Checks the internal invariants of one Raft core after every step, using only the state that the core
+ * reports. This checker sees no other replica and no disk, so it misses bugs that leave the core's state
+ * self-consistent.
  */
 export class CoreInvariants implements Checker {
   readonly name = 'core-invariants';
-  readonly property = "After every step a replica's state is consistent in itself (src/raft/invariants.ts).";
+  readonly property = "A replica's state is internally consistent after every step (src/raft/invariants.ts).";
   readonly watches = ['step'] as const;
 
   observe(world: WorldObservation): Violation | null {

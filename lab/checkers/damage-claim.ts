@@ -3,13 +3,16 @@ import type { LogDamage, RecoveredLog } from '../../src/storage/contract.ts';
 import { LogTerms } from './log-terms.ts';
 
 /**
- * What is wrong with what a damaged log says of itself, held against the log that it was; null when all of it is true.
- * Everything that was there must be held, before the first hole, or lie from there on up to an end that is told
- * rightly, or not known.
+ * Compares the damage that a recovered log reports with the log as it was before the damage. Returns a
+ * description of the first false claim, or null if the report is accurate. Every original entry must either
+ * be held before the first hole, or lie between that hole and the log's end, which must be reported correctly
+ * or as unknown.
  *
- * A log whose snapshot may be lost begins before its floor, where an older one ends or at nothing.
+ * If the snapshot may have been lost, the log may begin before its floor (compaction point): after an older
+ * snapshot, or at index 0.
  *
- * A lost end may have been the one that cut off what stood there before: then that shows again, as it once was.
+ * A lost tail may include a write that truncated the log. The truncated entries then reappear, so the
+ * recovered log may also be a prefix of one of the `former` logs.
  */
 export function falseClaim(
   recovered: RecoveredLog & { readonly damage: LogDamage },
@@ -20,10 +23,10 @@ export function falseClaim(
   const found = new LogTerms(recovered);
   const isEarlier = mayLackSnapshot && found.floorIndex < promised.floorIndex;
   if (!isEarlier && (found.floorIndex !== promised.floorIndex || found.floorTerm !== promised.floorTerm)) {
-    return `a log that begins after ${found.floorIndex}, and it began after ${promised.floorIndex}`;
+    return `a log that begins after ${found.floorIndex}, but it began after ${promised.floorIndex}`;
   }
   if (damage.end === null) {
-    if (damage.holes.length > 0) return 'holes in a log of which the end is missing';
+    if (damage.holes.length > 0) return 'holes in a log whose tail is lost';
     return [promised, ...former].some((log) => isBeginningOf(found, log))
       ? null
       : whereItDiffers(found, promised);
@@ -31,26 +34,26 @@ export function falseClaim(
   if (!isBeginningOf(found, promised)) return whereItDiffers(found, promised);
   const { index, term } = damage.end;
   if (index !== promised.lastIndex || term !== promised.lastTerm) {
-    return `an end at entry ${index} of term ${term}, and it was entry ${promised.lastIndex} of term ${promised.lastTerm}`;
+    return `an end at entry ${index} of term ${term}, but the last entry was ${promised.lastIndex} of term ${promised.lastTerm}`;
   }
   return falseHole(damage, found.lastIndex, promised);
 }
 
 function falseHole({ holes }: LogDamage, heldThrough: Index, promised: LogTerms): string | null {
   if (holes[0]?.from !== heldThrough + 1) {
-    const first = holes[0] === undefined ? 'no hole' : `a hole from ${holes[0].from} on`;
-    return `${first} in a log that is held up to ${heldThrough} and no further`;
+    const first = holes[0] === undefined ? 'no hole' : `a hole starting at ${holes[0].from}`;
+    return `${first} in a log that is intact only up to ${heldThrough}`;
   }
   let after = heldThrough;
   for (const { from, to, anchor } of holes) {
     if (from <= after || to < from || to > promised.lastIndex) {
       return `a hole from ${from} to ${to} after entry ${after} of ${promised.lastIndex}`;
     }
-    const anchored = `a hole from ${from} to ${to} with entry ${anchor.index} of term ${anchor.term} for its anchor`;
+    const anchored = `a hole from ${from} to ${to} with entry ${anchor.index} of term ${anchor.term} as its anchor`;
     if (anchor.index !== to && anchor.index !== to + 1) return anchored;
     const term = promised.termAt(anchor.index);
     if (anchor.index >= promised.floorIndex && !promised.mayHold(anchor.index, anchor.term)) {
-      return `${anchored}, and ${term === null ? 'there was none' : `that was one of term ${term}`}`;
+      return `${anchored}, but ${term === null ? 'there was no such entry' : `that entry had term ${term}`}`;
     }
     after = to;
   }
@@ -68,5 +71,5 @@ function differsAt(found: LogTerms, log: LogTerms): Index | null {
 function whereItDiffers(found: LogTerms, promised: LogTerms): string {
   const index = differsAt(found, promised) ?? found.lastIndex;
   const was = promised.termAt(index);
-  return `entry ${index} of term ${found.termAt(index)}, and ${was === null ? 'there was none' : `it was one of term ${was}`}`;
+  return `entry ${index} of term ${found.termAt(index)}, but ${was === null ? 'there was no such entry' : `that entry had term ${was}`}`;
 }

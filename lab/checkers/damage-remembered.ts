@@ -6,18 +6,19 @@ import type { Checker, Violation, WorldObservation } from './checker.ts';
 import { isBefore } from './log-terms.ts';
 
 /**
- * A replica whose disk lost entries is held to the log that it had: until it holds as much again, by the order of
- * (term, index), it votes for nobody who lacks the last entry of that log, and does not campaign. By our own books,
- * whatever it knows of its loss itself.
+ * Checks that a replica whose disk lost entries still votes according to the log that it had before. Until
+ * its log is again at least as up to date, by (term, index), the replica must not campaign and must not vote
+ * for a candidate whose log is behind the lost one. The checker uses the lab's shadow state, so it does not
+ * rely on what the replica knows about the loss.
  *
- * Does not check: damage that was not found yet, and pre-votes, which promise nothing.
+ * Does not check: damage that has not been detected yet, or pre-votes, which are not binding.
  */
 export class DamageRemembered extends BookedChecker implements Checker {
   readonly name = 'damage-remembered';
   readonly property =
-    'Who lost entries that it acknowledged votes only for who holds as much, and does not campaign (paper 5.4.1).';
+    'A replica that lost acknowledged entries does not campaign, and votes only for candidates at least as up to date as its lost log (paper 5.4.1).';
   readonly watches = ['received', 'sent'] as const;
-  /** The last entry of each candidate that asked for a vote, by voter, candidate and term. */
+  /** The last log position of each candidate that requested a vote, keyed by voter, candidate and term. */
   readonly #candidacies = new Map<string, LogPosition>();
 
   observe(world: WorldObservation): Violation | null {
@@ -43,14 +44,14 @@ export class DamageRemembered extends BookedChecker implements Checker {
   #checkSent(replica: NodeId, { to, message }: Envelope): string | null {
     const lost = this.books.of(replica)?.lost;
     if (!lost) return null;
-    const missing = `while it lacks what it held up to entry ${lost.lastIndex} of term ${lost.lastTerm}`;
+    const missing = `while it is missing entries that it held up to entry ${lost.lastIndex} of term ${lost.lastTerm}`;
     if (message.kind === 'RequestVote') return `${replica} campaigned in term ${message.term} ${missing}`;
     if (message.kind !== 'VoteResponse' || !message.granted) return null;
     const last = this.#candidacies.get(
       candidacy(replica, { id: to.id, incarnation: to.incarnation ?? '' }, message.term),
     );
     if (last === undefined || !isBefore(last, lost.last)) return null;
-    return `${replica} granted ${to.id}, whose log ends with entry ${last.index} of term ${last.term}, its vote in term ${message.term} ${missing}`;
+    return `${replica} voted for ${to.id}, whose log ends with entry ${last.index} of term ${last.term}, in term ${message.term} ${missing}`;
   }
 }
 

@@ -3,14 +3,15 @@ import { BookedChecker } from './booked-checker.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
 /**
- * At least once a replica found its log damaged, and whoever did holds at the end as much as it had promised, by our
- * own books and by its own word. It does not check what it holds: others do.
+ * Checks that at least one replica detected damage in its log, and that by the end of the run every such
+ * replica again holds as much as it had acknowledged. Both the lab's shadow state and the replica's own state
+ * must confirm the repair. Other checkers verify the content of the repaired log.
  */
 export class DamageRepaired extends BookedChecker implements Checker {
   readonly name = 'damage-repaired';
-  readonly property = 'Logs are found damaged, and are whole again at the end (docs/decisions/0010).';
+  readonly property = 'Log damage is detected, and is repaired by the end of the run (docs/decisions/0010).';
   readonly #damaged = new Set<NodeId>();
-  /** Who says itself that entries are missing, as of its last step. */
+  /** The replicas whose hard state reported missing entries at their last step. */
   readonly #lacking = new Set<NodeId>();
 
   observe(seen: WorldObservation): Violation | null {
@@ -29,7 +30,8 @@ export class DamageRepaired extends BookedChecker implements Checker {
   }
 
   finish(atMs: number): Violation | null {
-    const sentence = this.#damaged.size === 0 ? 'no log was ever found damaged' : this.#unrepaired();
+    const sentence =
+      this.#damaged.size === 0 ? 'no replica ever detected damage in its log' : this.#unrepaired();
     return sentence === null ? null : { checker: this.name, sentence, atMs };
   }
 
@@ -37,10 +39,10 @@ export class DamageRepaired extends BookedChecker implements Checker {
     for (const replica of this.#damaged) {
       const lost = this.books.of(replica)?.lost;
       if (lost) {
-        return `${replica} lost what it held up to entry ${lost.lastIndex} of term ${lost.lastTerm}, and never got it back`;
+        return `${replica} lost entries that it held up to entry ${lost.lastIndex} of term ${lost.lastTerm}, and never recovered them`;
       }
       if (this.#lacking.has(replica)) {
-        return `${replica} holds again as much as it had, and still says that entries are missing`;
+        return `${replica} has recovered its lost entries, but still reports that entries are missing`;
       }
     }
     return null;

@@ -2,21 +2,23 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Term } from '../../src/raft/log/entry.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
-/** In longest election timeouts of the old leader's own clock. */
+/** The time within which a deposed leader must step down, in maximum election timeouts on its own clock. */
 const STEPS_DOWN_WITHIN = 2;
 
 /**
- * Nobody has to read or write there for an old leader to do harm one day: it is enough that it goes on. Once another was elected
- * no quorum answers it any more, so it notices within an election timeout, as long as its process runs.
+ * Checks that a deposed leader steps down. A stale leader is a risk even if no client happens to use it
+ * during the run. Once another leader is elected, no quorum responds to the old one, so it must notice within
+ * an election timeout, provided that its process is running.
  *
- * Does not check: times in which its clock was not to be trusted. From there on it counts anew.
+ * Does not check: periods in which the old leader's clock was unreliable. The deadline restarts after each
+ * clock anomaly.
  */
 export class DeposedLeaders implements Checker {
   readonly name = 'deposed-leaders';
-  readonly property = 'A leader that no quorum answers leads no more (dissertation 6.2).';
+  readonly property = 'A leader that gets no responses from a quorum steps down (dissertation 6.2).';
   readonly watches = ['step'] as const;
   #latestTerm: Term = 0;
-  /** Old leaders, as of the first step that each made beside a later one. */
+  /** For each deposed leader, its state at the first step that it took after a newer leader was observed. */
   readonly #since = new Map<
     NodeId,
     { readonly term: Term; readonly now: number; readonly anomalies: number }
@@ -39,7 +41,7 @@ export class DeposedLeaders implements Checker {
     }
     const allowedMs = STEPS_DOWN_WITHIN * options.electionTimeoutMaxMs;
     if (!options.checkQuorum || now - since.now <= allowedMs) return null;
-    const sentence = `${replica} still leads term ${term}, ${allowedMs} ms after somebody was elected in term ${this.#latestTerm}`;
+    const sentence = `${replica} still leads term ${term}, ${allowedMs} ms after another leader was elected in term ${this.#latestTerm}`;
     return { checker: this.name, sentence, atMs };
   }
 

@@ -7,20 +7,23 @@ import { type Checker, endsProcess, type Violation, type WorldObservation } from
 import type { ReplicaBook } from './replica-book.ts';
 
 /**
- * Every promise in a message is held against what the storage had acknowledged when it left:
+ * Checks every vote and acknowledgement in a message against the writes that the sender's storage had
+ * acknowledged when the message was sent:
  *
- * - a request for votes, a granted vote and whatever a leader sends need the vote durable;
- * - a match index needs the term durable, and the log, or a snapshot, durable up to it: not only written
- *   once, but out of reach of every cut issued since, and of the term the leader holds there.
+ * - A vote request, a granted vote and a leader's appends and heartbeats require the vote to be durable.
+ * - A match index requires the term to be durable, and the log or a snapshot to be durable up to that index.
+ *   Having been written once is not enough: no truncation issued since may reach the entry, and its term must
+ *   equal that of the leader's entry at the same index.
  *
- * Refusals, pre-votes and `verifiedIndex` promise nothing and may leave at any time.
+ * Refusals, pre-votes and `verifiedIndex` guarantee nothing and may be sent at any time.
  *
- * Does not check: whether the storage told the truth (persisted-survives does, at the next crash); the
- * content behind a match index when its leader no longer leads.
+ * Does not check: whether acknowledged writes really are durable (persisted-survives does, after the next
+ * crash), or the entry at a match index whose recipient is no longer the leader.
  */
 export class DurableBeforeSend extends BookedChecker implements Checker {
   readonly name = 'durable-before-send';
-  readonly property = 'Nothing is promised to another replica before it is durable (paper, figure 2).';
+  readonly property =
+    'Votes and acknowledgements are durable before they are sent to another replica (paper, figure 2).';
   readonly watches = ['opened', 'sent', 'step'] as const;
   readonly #leading = new Map<NodeId, Term>();
 
@@ -62,7 +65,7 @@ export class DurableBeforeSend extends BookedChecker implements Checker {
         return checkVote(book, from, message.term, () => `${replica} asked ${to.id} for its vote`);
       case 'AppendEntries':
       case 'Heartbeat':
-        return checkVote(book, from, message.term, () => `${replica} led ${to.id}`);
+        return checkVote(book, from, message.term, () => `${replica} sent a message as leader to ${to.id}`);
       case 'VoteResponse': {
         if (!message.granted) return null;
         const candidate = { id: to.id, incarnation: to.incarnation ?? '' };
@@ -84,9 +87,9 @@ export class DurableBeforeSend extends BookedChecker implements Checker {
     { kind, term, matchIndex }: { kind: string; term: Term; matchIndex: Index },
   ): string | null {
     if (matchIndex === 0) return null;
-    // In words only where something is wrong: nearly every message is right.
+    // Build the text lazily, because almost every message passes the check.
     const said = (): string =>
-      `${replica} told ${to.id} in ${kind} of term ${term} that it holds up to entry ${matchIndex}`;
+      `${replica} reported to ${to.id} in ${kind} of term ${term} that it holds up to entry ${matchIndex}`;
     if (book.persistedHardState.term < term) {
       return `${said()}, but only term ${book.persistedHardState.term} was durable`;
     }
@@ -101,8 +104,8 @@ export class DurableBeforeSend extends BookedChecker implements Checker {
     const leaders =
       leaderTerm === null
         ? `the log of ${to.id} ends at ${leaderBook.issued.lastIndex}`
-        : `that of ${to.id} is of term ${leaderTerm}`;
-    return `${said()}, but its entry there is of term ${heldTerm}, and ${leaders}`;
+        : `the entry of ${to.id} has term ${leaderTerm}`;
+    return `${said()}, but its entry at that index has term ${heldTerm}, and ${leaders}`;
   }
 }
 
@@ -110,7 +113,7 @@ function checkVote(book: ReplicaBook, candidate: MemberId, term: Term, did: () =
   const vote = book.persistedVotes.get(term);
   if (vote && sameMember(vote, candidate)) return null;
   const durable = book.persistedVotes.has(term)
-    ? `its durable vote of that term was ${vote ? `for ${vote.id}` : 'not given'}`
+    ? `its durable vote in that term was ${vote ? `for ${vote.id}` : 'empty'}`
     : `only term ${book.persistedHardState.term} was durable`;
   return `${did()} in term ${term}, but ${durable}`;
 }

@@ -3,10 +3,10 @@ import type { Term } from '../../src/raft/log/entry.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
 /**
- * One leader in one term. A restarted replica that leads the same term again counts as a second leader:
- * it was elected a second time.
+ * Checks that each term has at most one leader. A replica that restarts and leads the same term again counts
+ * as a second leader, because it was elected a second time.
  *
- * Does not check: whether the votes behind an election were rightly given (monotone, durable-before-send).
+ * Does not check: whether the votes in an election were valid (monotone and durable-before-send do).
  */
 export class ElectionSafety implements Checker {
   readonly name = 'election-safety';

@@ -3,7 +3,7 @@ import type { Configuration } from '../../src/raft/membership/configuration.ts';
 import type { Digest } from '../workload/digest.ts';
 import { digestValue, mixBytes, mixString, startDigest } from '../workload/digest.ts';
 
-/** What an entry says besides its index and term, as one safe integer. */
+/** Hashes the content of an entry, excluding its index and term, to a safe integer. */
 export function entryDigest(entry: Entry): number {
   if (entry.kind === 'noop') return 0;
   const digest = startDigest();
@@ -17,7 +17,7 @@ export function entryDigest(entry: Entry): number {
   return digestValue(digest);
 }
 
-/** All that a configuration says, as one safe integer. */
+/** Hashes all fields of a configuration to a safe integer. */
 export function configurationDigest(configuration: Configuration): number {
   const digest = startDigest();
   mixConfiguration(digest, configuration);

@@ -10,34 +10,45 @@ import type { StateDigest } from './replica-equality.ts';
 
 export interface ExactlyOnceOptions {
   readonly history: History;
-  /** The codecs by which the replicas encode commands and keep results. */
+  /**
+   * The decoders for commands and for stored session results. Both must match the codecs that the replicas
+   * use.
+   */
   readonly decodeCommand: (payload: Uint8Array) => unknown;
   readonly decodeResult: (result: Uint8Array) => unknown;
-  /** Of the replica's present state machine; null when it runs none. */
+  /**
+   * Returns the applied index of the replica's current state machine, or null if the replica is not running
+   * one.
+   */
   readonly digestOf: (replica: NodeId) => Pick<StateDigest, 'appliedIndex'> | null;
 }
 
 /**
- * What a client does in a session takes effect once, however often it is sent, and every answer is the first
- * result. Whether an entry took effect is asked of the state machine itself, not of the table of sessions, whose
- * claims are held against it, and against those of the other replicas for the same entry; commands are recognised by their values, of which the workload uses each once, not
- * by session and sequence. At the end: what was acknowledged took effect, with the result that the client was
- * told; what failed did not.
+ * Checks that a command sent in a session takes effect once, however often it is retried, and that every
+ * response repeats the first result. The checker asks the state machine itself whether an entry took effect.
+ * It compares that with the outcome that the session table reports, and with the outcomes that other replicas
+ * report for the same entry. Commands are identified by their values, which are unique in the workload, and
+ * not by session and sequence number. At the end of the run, every acknowledged command must have taken
+ * effect with the result that the client received, and no failed command may have taken effect.
  *
- * Does not check: that an unknown outcome is avoidable, or that a retry is answered at all.
+ * Does not check: whether an unknown outcome could have been avoided, or whether a retry gets a response at
+ * all.
  */
 export class ExactlyOnce implements Checker {
   readonly name = 'exactly-once';
   readonly property =
-    'A command of a session takes effect once if acknowledged, never twice, and its answers are the first (6.3).';
+    'A command in a session takes effect at most once, exactly once if acknowledged, and every response repeats its first result (dissertation 6.3).';
   readonly watches = ['applied'] as const;
   readonly #options: ExactlyOnceOptions;
-  /** By the command's value. */
+  /** The first execution of each command, keyed by the command's value. */
   readonly #effects = new Map<number, Effect>();
-  /** What became of each entry of a session, by the first replica that applied it. */
+  /** The outcome of each session entry on the first replica that applied it, by index. */
   readonly #outcomes = new Map<Index, { readonly outcome: string; readonly firstBy: NodeId }>();
 
-  /** What was written without a session, by clients that came for one operation: acknowledged-writes judges those. */
+  /**
+   * The values written without a session, by clients that connect for a single operation. The
+   * acknowledged-writes checker covers these.
+   */
   readonly #outside = new Set<number>();
 
   constructor(options: ExactlyOnceOptions) {
@@ -58,13 +69,13 @@ export class ExactlyOnce implements Checker {
       const what = describeOperation(operation);
       let sentence: string | null = null;
       if (outcome?.kind === 'failed' && effect !== undefined) {
-        sentence = `${what} said that it had no effect, and ${effect.firstBy} applied it as entry ${effect.index}`;
+        sentence = `${what} was reported as having no effect, but ${effect.firstBy} applied it as entry ${effect.index}`;
       } else if (outcome?.kind === 'ok') {
         const told = JSON.stringify(outcome.result);
         if (effect === undefined && this.#outside.has(call.value)) continue;
-        if (effect === undefined) sentence = `${what} was acknowledged, and no replica applied it`;
+        if (effect === undefined) sentence = `${what} was acknowledged, but no replica applied it`;
         else if (told !== effect.result) {
-          sentence = `${what} was answered ${told}; its first result was ${effect.result}, of entry ${effect.index}`;
+          sentence = `${what} returned ${told}; its first result was ${effect.result}, from entry ${effect.index}`;
         }
       }
       if (sentence !== null) return { checker: this.name, sentence, atMs };
@@ -84,14 +95,14 @@ export class ExactlyOnce implements Checker {
     const others = this.#differs(replica, entry.index, outcome);
     if (others !== null) return `${at} ${others}`;
     if (tookEffect !== (outcome.kind === 'executed')) {
-      return `${at} calls it ${outcome.kind}, and its state machine was ${tookEffect ? 'given' : 'given no'} command`;
+      return `${at} reports the outcome ${outcome.kind}, but its state machine ${tookEffect ? 'received a' : 'received no'} command`;
     }
     if (outcome.kind !== 'executed' && outcome.kind !== 'repeated') return null;
     const payload = commandIn(entry.payload);
     const command = payload === null ? null : this.#options.decodeCommand(payload);
-    if (!isKvCommand(command)) return `${at} applied what is no command of the workload`;
+    if (!isKvCommand(command)) return `${at} applied something that is not a command of the workload`;
     const what = `the command that sets ${command.key} to ${command.value}`;
-    if (outcome.result === null) return `${at} keeps nothing of the answer to ${what}`;
+    if (outcome.result === null) return `${at} stored no result for ${what}`;
     const said = JSON.stringify(this.#options.decodeResult(outcome.result));
     const effect = this.#effects.get(command.value);
     if (outcome.kind === 'executed') {
@@ -103,23 +114,24 @@ export class ExactlyOnce implements Checker {
         return `${what} took effect twice: as entry ${effect.index} and, on ${replica}, as entry ${entry.index}`;
       }
     }
-    if (effect === undefined) return `${at} answered ${what} with ${said}, and nobody ever applied it`;
+    if (effect === undefined) return `${at} answered ${what} with ${said}, but no replica ever applied it`;
     if (effect.result === said) return null;
-    return `${at} answered ${what} with ${said}; its first result was ${effect.result}, of entry ${effect.index}`;
+    return `${at} answered ${what} with ${said}; its first result was ${effect.result}, from entry ${effect.index}`;
   }
 
   #differs(replica: NodeId, index: Index, outcome: SessionOutcome): string | null {
     const here = 'reason' in outcome ? `${outcome.kind} (${outcome.reason})` : outcome.kind;
     const known = this.#outcomes.get(index);
     if (known === undefined) this.#outcomes.set(index, { outcome: here, firstBy: replica });
-    else if (known.outcome !== here) return `calls it ${here}, and ${known.firstBy} ${known.outcome}`;
+    else if (known.outcome !== here)
+      return `reports the outcome ${here}, but ${known.firstBy} reported ${known.outcome}`;
     return null;
   }
 }
 
 interface Effect {
   readonly index: Index;
-  /** As JSON. */
+  /** The command's result, serialized as JSON. */
   readonly result: string;
   readonly firstBy: NodeId;
 }

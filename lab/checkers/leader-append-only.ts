@@ -5,11 +5,12 @@ import { BookedChecker } from './booked-checker.ts';
 import { type Checker, endsProcess, type Violation, type WorldObservation } from './checker.ts';
 
 /**
- * A leader only appends. A cut counts once the replica is seen to lead the same term after it as before:
- * a leader that steps down and then cuts does both in one drain, and rightly.
+ * Checks that a leader only appends to its log. A truncation is a violation only if the replica leads the
+ * same term before and after it, because a leader may legitimately step down and truncate its log within one
+ * step.
  *
- * Does not check: entries changed in place in memory or on the disk without a write (log-matching and
- * state-machine-safety see their consequences).
+ * Does not check: entries that change in memory or on disk without a write (log-matching and
+ * state-machine-safety detect the consequences).
  */
 export class LeaderAppendOnly extends BookedChecker implements Checker {
   readonly name = 'leader-append-only';
@@ -39,7 +40,7 @@ export class LeaderAppendOnly extends BookedChecker implements Checker {
       return null;
     }
     if (leading.cutFrom === null) return null;
-    const sentence = `${replica} cut its log from entry ${leading.cutFrom} on while it led term ${leading.term}`;
+    const sentence = `${replica} truncated its log from entry ${leading.cutFrom} while it led term ${leading.term}`;
     return { checker: this.name, sentence, atMs };
   }
 
@@ -52,7 +53,7 @@ export class LeaderAppendOnly extends BookedChecker implements Checker {
     const log = this.books.of(replica)?.issued;
     if (!leading || !log) return;
     if (cutFrom !== undefined && cutFrom <= log.lastIndex) leading.cutFrom ??= cutFrom;
-    // A log that begins later holds the same; one that is replaced by a snapshot does not.
+    // Compaction does not count as a truncation, but replacing the log with a conflicting snapshot does.
     if (floor && floor.index > log.floorIndex && log.termAt(floor.index) !== floor.term) {
       leading.cutFrom ??= log.floorIndex + 1;
     }

@@ -5,13 +5,15 @@ import { type Checker, endsProcess, type Violation, type WorldObservation } from
 import { LogTerms } from './log-terms.ts';
 
 /**
- * Keeps one log of everything any replica took for committed, with the term in which it was, and holds it
- * against each leader of a later term: when it begins to lead, and again when a leader of an earlier term
- * commits something while it leads.
+ * Checks that leaders hold all entries committed in earlier terms. The checker keeps one log of every entry
+ * that any replica marked as committed, with the term in which that happened. It compares this log with the
+ * log of each leader of a later term, once when that leader is elected and again whenever a leader of an
+ * earlier term commits more entries.
  *
- * A leader of an earlier term elected late owes nothing to later terms, and is not held to them.
+ * A leader whose election completes late is not required to hold entries committed in later terms.
  *
- * Does not check: whether what replicas took for committed was (commit-quorum does).
+ * Does not check: whether the entries that replicas marked as committed really were committed (commit-quorum
+ * does).
  */
 export class LeaderCompleteness extends BookedChecker implements Checker {
   readonly name = 'leader-completeness';
@@ -19,7 +21,7 @@ export class LeaderCompleteness extends BookedChecker implements Checker {
     'An entry committed in a term is in the log of every leader of a later term (paper 5.4.3).';
   readonly watches = ['opened', 'step'] as const;
   readonly #committed = new LogTerms();
-  /** Up to which index it was committed in which term, in the order this was seen. */
+  /** The commit index reached in each term, in the order observed. */
   readonly #commitTerms: { readonly term: Term; through: Index }[] = [];
   readonly #leaders = new Map<NodeId, Term>();
 
@@ -63,7 +65,10 @@ export class LeaderCompleteness extends BookedChecker implements Checker {
     return missing === null ? null : this.#missing(leader, term, log, missing);
   }
 
-  /** What lies below a floor is in a snapshot, whose last entry must be the committed one. */
+  /**
+   * Checks the entries below the floor (compaction point). They are in a snapshot, whose last entry must
+   * match the committed entry at that index. Returns the floor's index on a mismatch.
+   */
   #differenceAtFloor({ floorIndex, floorTerm }: LogTerms, through: Index): Index | null {
     if (floorIndex === 0 || floorIndex > through) return null;
     return this.#committed.termAt(floorIndex) === floorTerm ? null : floorIndex;
@@ -97,7 +102,8 @@ export class LeaderCompleteness extends BookedChecker implements Checker {
   #missing(leader: NodeId, term: Term, log: LogTerms, index: Index): string {
     const committedTerm = this.#committed.termAt(index);
     const instead = log.termAt(index);
-    const has = instead === null ? `ends at ${log.lastIndex}` : `has one of term ${instead} there`;
+    const has =
+      instead === null ? `ends at ${log.lastIndex}` : `has an entry of term ${instead} at that index`;
     return `${leader} leads term ${term} without committed entry ${index} of term ${committedTerm}: its log ${has}`;
   }
 }

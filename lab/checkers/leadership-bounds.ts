@@ -3,9 +3,9 @@ import type { Expectations, Fault } from '../scenario/scenario.ts';
 import type { Struck } from '../world/timeline.ts';
 import type { Violation } from './checker.ts';
 
-/** Who leads, as the bounds need to know it. */
+/** The leadership information that `LeadershipBounds` needs from the cluster. */
 export interface Leaders {
-  /** The voters of the time. */
+  /** The current voters. */
   readonly replicas: readonly NodeId[];
   leader(): NodeId | null;
   termLedBy(id: NodeId): number;
@@ -15,8 +15,9 @@ export interface Leaders {
 type Schedule = (delayMs: number, label: string, callback: () => void) => void;
 
 /**
- * How soon a cluster must react when a fault takes its leader away: the rest elects another, the old one
- * steps down. It does not judge faults shorter than the bound, nor ones that leave no majority.
+ * Checks how quickly a cluster reacts when a fault disables its leader: the other replicas must elect a new
+ * leader, and a partitioned leader must step down, each within the scenario's time limit. Faults that end
+ * before the limit, or that leave no majority, are not checked.
  */
 export class LeadershipBounds {
   static readonly newLeader = 'new-leader-within';
@@ -38,7 +39,7 @@ export class LeadershipBounds {
     this.#found = found;
   }
 
-  /** Just before a fault strikes. */
+  /** Schedules the checks for a fault. Call it just before the fault is injected. */
   onStrike({ step, on, atMs }: Struck): void {
     const leader = this.#leaders.leader();
     if (leader === null || !on.includes(leader)) return;
@@ -58,7 +59,7 @@ export class LeadershipBounds {
         this.#found({
           checker: LeadershipBounds.newLeader,
           sentence:
-            `${leader}, leader of term ${term}, was taken away at ${atMs} ms, and within ` +
+            `${leader}, leader of term ${term}, was disabled by a fault at ${atMs} ms, and within ` +
             `${newLeaderWithinMs} ms none of ${others.join(', ')} led a later term`,
           atMs: atMs + newLeaderWithinMs,
           withinMs: newLeaderWithinMs,
@@ -71,7 +72,7 @@ export class LeadershipBounds {
         this.#found({
           checker: LeadershipBounds.stepDown,
           sentence:
-            `${leader} was cut off from the majority at ${atMs} ms and ${stepDownWithinMs} ms later ` +
+            `${leader} was partitioned from the majority at ${atMs} ms and ${stepDownWithinMs} ms later ` +
             `it still leads term ${term}`,
           atMs: atMs + stepDownWithinMs,
           withinMs: stepDownWithinMs,
@@ -81,7 +82,10 @@ export class LeadershipBounds {
   }
 }
 
-/** Where a leader still sees some, it may well go on; one whose disk hangs or is full cannot. */
+/**
+ * Returns whether the fault makes it impossible for a leader to continue. A leader that can still reach some
+ * peers may continue; a leader whose disk hangs or is full cannot.
+ */
 function takesAway(fault: Fault): boolean {
   switch (fault.kind) {
     case 'partition':

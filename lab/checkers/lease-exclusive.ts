@@ -4,14 +4,17 @@ import { holdsLease } from '../../src/raft/reads/lease.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
 /**
- * A stale read shows that a lease lasted too long only if somebody reads in that very moment. This looks at the lease itself:
- * at each step of a leader that takes its own for valid, no later term may have a leader.
+ * Checks that leader leases do not overlap with a newer leader. A lease that lasts too long causes a stale
+ * read only if a client reads at exactly that moment, so this checker inspects the lease directly: at each
+ * step of a leader that considers its lease valid, no later term may have a leader.
  *
- * Does not check: the bound that the lease stands on. Whoever lets clocks drift by more leaves this checker out.
+ * Does not check: the clock drift bound that leases rely on. Omit this checker from runs in which clocks
+ * drift by more than that bound.
  */
 export class LeaseExclusive implements Checker {
   readonly name = 'lease-exclusive';
-  readonly property = 'While a leader may read by its lease nobody else is elected (dissertation 6.4.1).';
+  readonly property =
+    'No other leader is elected while a leader holds a valid read lease (dissertation 6.4.1).';
   readonly watches = ['step'] as const;
   #latest: { readonly term: Term; readonly leader: NodeId } | null = null;
   readonly #steps = new Map<NodeId, Step>();
@@ -26,7 +29,7 @@ export class LeaseExclusive implements Checker {
       this.#latest = { term, leader: world.replica };
     } else if (term < this.#latest.term && isCurrent && holdsLease(state)) {
       const other = `${this.#latest.leader} leads term ${this.#latest.term}`;
-      const sentence = `${world.replica} of term ${term} may still read by its lease, and ${other}`;
+      const sentence = `${world.replica} of term ${term} still considers its read lease valid, but ${other}`;
       return { checker: this.name, sentence, atMs: world.atMs };
     }
     return null;
@@ -37,8 +40,9 @@ export class LeaseExclusive implements Checker {
   }
 
   /**
-   * A process may stand still between an input and the end of its step. What it grants then was asked for before, when
-   * its lease held; and the next step knows better.
+   * Returns whether the replica's clock reading for this step is current. A process can be paused between
+   * receiving an input and finishing the step, which leaves the reading stale. That is safe: any read granted
+   * in the step was requested earlier, while the lease was valid, and the next step uses a fresh reading.
    */
   #knowsTheTime(replica: NodeId, { atMs, now }: Omit<Step, 'isCurrent'>): boolean {
     const before = this.#steps.get(replica) ?? { atMs, now, isCurrent: true };
@@ -51,7 +55,7 @@ export class LeaseExclusive implements Checker {
 
 interface Step {
   readonly atMs: number;
-  /** By the replica's own clock. */
+  /** The time of the step on the replica's own clock. */
   readonly now: number;
   readonly isCurrent: boolean;
 }

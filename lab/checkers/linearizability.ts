@@ -5,17 +5,21 @@ import { searchRegister } from './register-search.ts';
 import type { Unorderable } from './unorderable.ts';
 import { localUnorderable, smallestUnorderable } from './unorderable.ts';
 
-/** Points one search may visit. Histories of correct registers need about one per operation. */
+/**
+ * The maximum number of states that one search may visit. A correct history needs about one per operation.
+ */
 const STEPS_MAX = 300_000;
 
 /**
- * Whether a history of reads, writes and compare-and-sets is one that a single copy could have given
- * (Herlihy and Wing 1990). Keys are judged one by one, which loses nothing: linearizability is local.
- * Operations of unknown outcome, and running ones, may have taken effect at any time after their call, or
- * never; failed ones never did.
+ * Checks whether a history of reads, writes and compare-and-sets is linearizable, that is, whether a single
+ * copy of the data could have produced it (Herlihy and Wing 1990). Each key is checked separately, which is
+ * sufficient because linearizability is a local property. An operation that is still running or has an
+ * unknown outcome may have taken effect at any time after its call, or never. A failed operation never took
+ * effect.
  *
- * @returns null when it is; else the first key that is not, with a smallest contradiction. A history too
- *   hard to decide within `stepsMax` is never passed: `undecided` names its key.
+ * @returns Null if the history is linearizable. Otherwise the first key that is not, with a minimal set of
+ *   contradictory operations. A history that cannot be decided within `stepsMax` never passes: `undecided`
+ *   then names the key.
  */
 export function checkLinearizable(
   operations: readonly Operation[],
@@ -30,11 +34,16 @@ export function checkLinearizable(
   return null;
 }
 
-/** Does not check: anything but what clients saw; a write lost after the last read of its key is not seen. */
+/**
+ * Checks at the end of the run that the clients' history is linearizable.
+ *
+ * Does not check: anything that clients did not observe. For example, a write that is lost after the last
+ * read of its key goes undetected.
+ */
 export class Linearizability implements Checker {
   readonly name = 'linearizability';
   readonly property =
-    'What clients saw could have come from one copy, each operation taking effect between its call and its return (Herlihy and Wing 1990).';
+    'The results that clients saw could have come from a single copy, with each operation taking effect between its call and its return (Herlihy and Wing 1990).';
   readonly watches = [] as const;
   readonly #history: History;
 
@@ -50,7 +59,7 @@ export class Linearizability implements Checker {
     const found = checkLinearizable(this.#history.operations);
     if (found === null) return null;
     if ('undecided' in found) {
-      const sentence = `the ${found.operations} operations on ${found.undecided} could not be decided within ${STEPS_MAX} steps: use more keys, fewer clients or a shorter run`;
+      const sentence = `the linearizability of the ${found.operations} operations on ${found.undecided} could not be decided within ${STEPS_MAX} steps: use more keys, fewer clients or a shorter run`;
       return { checker: this.name, sentence, atMs, undecided: true };
     }
     const ends = found.operations.map(({ outcome }) => outcome?.atMs ?? 0);

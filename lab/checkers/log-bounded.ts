@@ -3,25 +3,28 @@ import { BookedChecker } from './booked-checker.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
 export interface LogBounds {
-  /** Between the floor and the end of each log, after each step; null: not judged. */
+  /**
+   * The maximum number of entries that a log may hold above its compaction point after any step. Null
+   * disables this check.
+   */
   readonly entriesMax: number | null;
-  /** On each disk, whenever somebody looks; null: not judged. */
+  /** The maximum number of bytes that a disk may hold whenever it is measured. Null disables this check. */
   readonly bytesMax: number | null;
   readonly diskBytes: (machine: NodeId) => number;
 }
 
 /**
- * Compaction keeps up: no log grows without end, and what it gives up really leaves the disk. Logs are
- * judged by what their replicas were seen to write, after every step; disks each time that one of them
- * says its log begins later now, when it holds the most, and at the end.
+ * Checks that compaction keeps up: no log grows without bound, and compacted entries are really deleted from
+ * disk. Log length is checked after every step, based on the writes observed. Disk usage is checked each time
+ * a replica reports a compaction, which is when usage peaks, and at the end of the run.
  *
- * Does not check: that what was given up is in a snapshot (persisted-survives and state-machine-safety see
- * what comes of it).
+ * Does not check: that compacted entries are covered by a snapshot (persisted-survives and
+ * state-machine-safety detect the consequences).
  */
 export class LogBounded extends BookedChecker implements Checker {
   readonly name = 'log-bounded';
   readonly property =
-    'With snapshots, logs and disks stay within their bounds however long the run (dissertation, 5).';
+    'With snapshots enabled, log length and disk usage stay within their limits however long the run is (dissertation 5).';
   readonly #bounds: LogBounds;
   readonly #machines = new Set<NodeId>();
 

@@ -11,29 +11,35 @@ interface KnownEntry {
   readonly previousTerm: Term;
   readonly digest: number;
   readonly firstWriter: NodeId;
-  /** Another log holds it, or a snapshot covers it: it stays part of the log, whatever becomes of its first writer. */
+  /**
+   * True if another log holds the entry or a snapshot covers it. The entry then stays on record even if its
+   * first writer loses it.
+   */
   isKept: boolean;
 }
 
 /**
- * Every entry ever written is remembered under (index, term), with what it says and the term before it.
- * If each (index, term) has one content and one predecessor, then two logs that share an entry are alike
- * all the way down, by induction; so whole logs never need comparing.
+ * Checks the Log Matching property. The checker records every written entry under its (index, term), with a
+ * digest of its content and the term of the preceding entry. If each (index, term) has one content and one
+ * predecessor, then by induction two logs that share an entry are identical up to that entry, so entire logs
+ * never need to be compared.
  *
- * An entry that its only writer lost in a crash was never part of a log, and is forgotten: the same place
- * may be written anew (a bootstrap that crashed before its first sync does).
+ * An entry that its only writer lost in a crash was never part of a log, and is removed from the record. The
+ * same (index, term) may then be written again, as happens when a bootstrap crashes before its first sync.
  *
- * Does not check: contents that the disk changed after they were written (state-machine-safety does, when
- * they are applied), and what a snapshot replaced.
+ * Does not check: content that changed on disk after it was written (state-machine-safety does, when the
+ * entry is applied), or entries that a snapshot replaced.
  */
 export class LogMatching extends BookedChecker implements Checker {
   readonly name = 'log-matching';
   readonly property =
     'Two logs that hold an entry of the same index and term are identical up to it (paper 5.3).';
   readonly watches = ['opened', 'write', 'snapshot-stored'] as const;
-  /** By index. */
+  /** The entries written so far, by index, with one element for each term seen at that index. */
   readonly #known: KnownEntry[][] = [];
-  /** What had been written to disks that were emptied or set back, until they are opened. */
+  /**
+   * The previous log of each disk that was wiped or rolled back, kept until a storage is opened on that disk.
+   */
   readonly #replaced = new Map<NodeId, LogTerms>();
 
   observe(world: WorldObservation): Violation | null {
@@ -46,7 +52,7 @@ export class LogMatching extends BookedChecker implements Checker {
     let sentence: string | null = null;
     if (observation.kind === 'opened') {
       const recovered = new LogTerms(observation.recovered);
-      // What is missing may be given back, or be held by others.
+      // The missing entries of a damaged log stay on record, because peers may hold them and repair the log.
       if (observation.recovered.damage === null) this.#forgetLost(replica, recovered);
       this.#replaced.delete(replica);
       sentence = this.#checkRecovered(replica, recovered);
@@ -82,10 +88,12 @@ export class LogMatching extends BookedChecker implements Checker {
     return null;
   }
 
-  /** A log may begin after an entry that somebody wrote; entry (0, 0) is before all. */
+  /**
+   * Checks that a new floor (compaction point) is an entry that some replica wrote. Index 0 is always valid.
+   */
   #checkFloor(replica: NodeId, { index, term }: LogFloor): string | null {
     if (index === 0 || this.#find(index, term)) return null;
-    return `${replica} lets its log begin after entry ${index} of term ${term}, which nobody ever wrote`;
+    return `${replica} compacted its log so that it begins after entry ${index} of term ${term}, which no replica ever wrote`;
   }
 
   #checkEntry(replica: NodeId, entry: Entry, previousTerm: Term): string | null {
@@ -107,7 +115,7 @@ export class LogMatching extends BookedChecker implements Checker {
     const both = `${replica} and ${known.firstWriter} both hold entry ${index} of term ${term}`;
     if (known.digest !== digest) return `${both}, but with different contents`;
     if (known.previousTerm !== previousTerm) {
-      return `${both}, but entry ${index - 1} before it is of term ${previousTerm} on ${replica} and of term ${known.previousTerm} on ${known.firstWriter}`;
+      return `${both}, but the preceding entry ${index - 1} has term ${previousTerm} on ${replica} and term ${known.previousTerm} on ${known.firstWriter}`;
     }
     if (known.firstWriter !== replica) known.isKept = true;
     return null;
@@ -119,14 +127,17 @@ export class LogMatching extends BookedChecker implements Checker {
       const term = recovered.termAt(index) ?? 0;
       const known = this.#find(index, term);
       if (known && known.previousTerm !== previousTerm) {
-        return `${replica} recovered entry ${index} of term ${term} behind an entry of term ${previousTerm}, but it was written behind one of term ${known.previousTerm}`;
+        return `${replica} recovered entry ${index} of term ${term} after an entry of term ${previousTerm}, but it was written after an entry of term ${known.previousTerm}`;
       }
       previousTerm = term;
     }
     return null;
   }
 
-  /** What was issued and did not survive, and that nobody else has written. */
+  /**
+   * Removes from the record the entries that this replica wrote but did not recover, unless another replica
+   * or a snapshot holds them.
+   */
   #forgetLost(replica: NodeId, recovered: LogTerms): void {
     const issued = this.#replaced.get(replica) ?? this.books.of(replica)?.issued;
     if (!issued) return;

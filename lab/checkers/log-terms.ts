@@ -1,12 +1,16 @@
 import type { Index, Term, TermRun } from '../../src/raft/log/entry.ts';
 import type { LogPosition, RecoveredLog } from '../../src/storage/contract.ts';
 
-/** Of an entry that a snapshot held, and that shows again because the snapshot is lost: nobody noted it. */
+/**
+ * The placeholder for an unrecorded term. It is used for compacted entries that become part of the log again
+ * because the snapshot that covered them was lost.
+ */
 const UNKNOWN: Term = 0;
 
 /**
- * The terms of one log, as runs: what is enough to compare logs, since (index, term) names an entry
- * (log matching, paper 5.3). Costs grow with the number of terms, not of entries.
+ * The terms of one log, stored as runs of entries with the same term. Terms are enough to compare logs,
+ * because (index, term) identifies an entry (Log Matching, paper 5.3). The cost of operations grows with the
+ * number of terms, not the number of entries.
  */
 export class LogTerms {
   floorIndex: Index;
@@ -39,20 +43,25 @@ export class LogTerms {
     return new LogTerms({ floor, lastIndex, runs: this.#runs });
   }
 
-  /** null outside floorIndex .. lastIndex. */
+  /**
+   * Returns the term of the entry at `index`, or null if the index is outside `floorIndex` to `lastIndex`.
+   */
   termAt(index: Index): Term | null {
     if (index === this.floorIndex) return this.floorTerm;
     if (index < this.floorIndex || index > this.lastIndex) return null;
     return this.#runs[this.#runOf(index)]?.term ?? null;
   }
 
-  /** Whether that entry stands there, as far as is known. */
+  /** Returns whether the entry at `index` has this term, or has a term that was never recorded. */
   mayHold(index: Index, term: Term): boolean {
     const own = this.termAt(index);
     return own === term || own === UNKNOWN;
   }
 
-  /** It begins earlier than it did: what lies between is in it as well. A no-op where it begins there already. */
+  /**
+   * Moves the floor (compaction point) back to an earlier position and adds the entries in between, with
+   * unknown terms. Does nothing unless the position is below the current floor.
+   */
   beginEarlier({ index, term }: LogPosition): void {
     if (index >= this.floorIndex) return;
     const runs: TermRun[] = [{ term: this.floorTerm, firstIndex: this.floorIndex }];
@@ -63,7 +72,7 @@ export class LogTerms {
     this.floorTerm = term;
   }
 
-  /** Removes `from` and everything after it. */
+  /** Removes the entry at `from` and all later entries. */
   cut(from: Index): void {
     if (from > this.lastIndex) return;
     this.lastIndex = Math.max(from - 1, this.floorIndex);
@@ -71,8 +80,9 @@ export class LogTerms {
   }
 
   /**
-   * The log begins after this entry. Where the log holds it, what follows stays; where it holds another one
-   * there, or ends before, nothing of it is left (paper, 7: what a snapshot does to a log).
+   * Moves the floor (compaction point) forward to this entry, as installing a snapshot does (paper, section
+   * 7). If the log holds the entry, the entries after it are kept. If the log has a different entry at that
+   * index or ends earlier, all entries are discarded.
    */
   beginAfter(index: Index, term: Term): void {
     if (index < this.floorIndex) return;
@@ -90,13 +100,16 @@ export class LogTerms {
     this.floorTerm = term;
   }
 
-  /** Appends the entry after the last one. */
+  /** Appends one entry with this term. */
   append(term: Term): void {
     this.lastIndex += 1;
     if (this.#runs.at(-1)?.term !== term) this.#runs.push({ term, firstIndex: this.lastIndex });
   }
 
-  /** The lowest index above both floors, up to `through`, that the two do not hold alike; null: none. */
+  /**
+   * Returns the lowest index, above both compaction points and at most `through`, at which the two logs
+   * differ. Returns null if there is none.
+   */
   firstDifference(other: LogTerms, through: Index): Index | null {
     let index = Math.max(this.floorIndex, other.floorIndex) + 1;
     while (index <= through) {
@@ -108,12 +121,14 @@ export class LogTerms {
     return null;
   }
 
-  /** The first index after this one that is of another run, or past the end. */
+  /**
+   * Returns the first index of the next term run after `index`, or `lastIndex + 1` if there is no later run.
+   */
   #nextChange(index: Index): Index {
     return this.#runs[this.#runOf(index) + 1]?.firstIndex ?? this.lastIndex + 1;
   }
 
-  /** Position of the last run that starts at or before `index`. */
+  /** Returns the array position of the last run that starts at or before `index`. */
   #runOf(index: Index): number {
     let low = 0;
     let high = this.#runs.length - 1;
@@ -126,7 +141,9 @@ export class LogTerms {
   }
 }
 
-/** Which of two logs is the less up-to-date one, by their last entries (paper, 5.4.1). */
+/**
+ * Returns whether a log that ends at `one` is less up to date than a log that ends at `other` (paper 5.4.1).
+ */
 export function isBefore(one: LogPosition, other: LogPosition): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index);
 }

@@ -8,21 +8,22 @@ import type { Checker, Violation, WorldObservation } from './checker.ts';
 
 export interface MemoryBounds {
   readonly pendingRequestsMax: number;
-  /** Requests that wait for their outcome at the replica of this machine. */
+  /** Returns the number of pending requests on this machine's replica. */
   readonly pendingRequests: (machine: NodeId) => number;
 }
 
 /**
- * Whatever is slow and however much is asked, no replica holds more than its options allow: after each of its steps
- * every queue that entries pass is compared with its bound. Each bound may be passed by what always fits (one
- * command, one message), and by entries that are never refused: a term's first one, and configurations.
+ * Checks that no replica buffers more than its options allow, however slow the system is and however high the
+ * load. After each step, every queue that entries pass through is compared with its limit. A queue may exceed
+ * its limit by one command or message, which is always accepted, and by the entries that are never refused:
+ * the first entry of a term, and configuration entries.
  *
- * Does not check: what the world's own transport and storage hold for it, and what the state machine holds.
+ * Does not check: memory used by the lab's transport and storage, or by the state machine.
  */
 export class MemoryBounded implements Checker {
   readonly name = 'memory-bounded';
   readonly property =
-    'Slow disks, links and peers, and too many requests, make no replica hold more than its limits.';
+    'A replica stays within its memory limits despite slow disks, links or peers, and despite overload.';
   readonly watches = ['step'] as const;
   readonly #bounds: MemoryBounds;
 
@@ -36,7 +37,7 @@ export class MemoryBounded implements Checker {
     const pending = this.#bounds.pendingRequests(replica);
     const found: Finding | undefined = [
       ...held(world.observation.state),
-      { what: 'requests that wait', holds: pending, atMost: this.#bounds.pendingRequestsMax },
+      { what: 'pending requests', holds: pending, atMost: this.#bounds.pendingRequestsMax },
     ].find(({ holds, atMost }) => holds > atMost);
     if (found === undefined) return null;
     const sentence = `${replica} holds ${found.holds} ${found.what}; at most ${found.atMost} were allowed`;
@@ -59,29 +60,31 @@ function held(state: RaftState): Finding[] {
   const slack = options.messageBytesMax;
   const uncommittedMax = options.uncommittedBytesMax + slack;
   const backlogMax = options.diskBacklogBytesMax + slack;
-  // What may not leave the cache, and the third that evicting waits for.
+  // The cache may hold all entries that cannot be evicted yet, plus one third more, because eviction is
+  // deferred.
   const applyMax = options.applyBytesMax + options.applyEntriesMax * HELD_OVERHEAD_BYTES;
   const pinnedMax = uncommittedMax + backlogMax + applyMax;
   const cacheMax = Math.max(options.cacheBytesMax, Math.ceil((pinnedMax * 4) / 3)) + slack;
   return [
     { what: 'uncommitted bytes', holds: uncommittedBytes(state), atMost: uncommittedMax },
-    { what: 'bytes that wait for its disk', holds: backlogBytes(state), atMost: backlogMax },
+    { what: 'bytes waiting to be written to disk', holds: backlogBytes(state), atMost: backlogMax },
     { what: 'bytes of cached entries', holds: cacheBytes(state.log), atMost: cacheMax },
     {
-      what: 'chunks of a snapshot that wait',
+      what: 'queued snapshot chunks',
       holds: receiving?.waiting.length ?? 0,
       atMost: options.snapshotChunksInflightMax + 1,
     },
     ...state.progress.flatMap(({ member, inflight, inflightBytes }) => [
       {
-        what: `appends under way to ${member.id}`,
+        what: `appends in flight to ${member.id}`,
         holds: inflight.length,
         atMost: options.inflightMessagesMax,
       },
       {
-        what: `bytes under way to ${member.id}`,
+        what: `bytes in flight to ${member.id}`,
         holds: inflightBytes,
-        // Besides the window what an earlier leader left its disk to write.
+        // The limit also allows for a disk write backlog left over from an earlier leader, which can exceed
+        // the window.
         atMost: Math.max(options.inflightBytesMax, backlogMax) + slack,
       },
     ]),

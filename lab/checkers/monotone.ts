@@ -6,7 +6,7 @@ import type { RaftState } from '../../src/raft/state.ts';
 import type { RecoveredLog, StorageIdentity } from '../../src/storage/contract.ts';
 import { type Checker, endsProcess, type Violation, type WorldObservation } from './checker.ts';
 
-/** What one boot had reached when last seen. */
+/** The state that a replica had at its last observed step in the current boot. */
 interface Reached {
   term: Term;
   vote: MemberId | null;
@@ -14,32 +14,40 @@ interface Reached {
   appliedIndex: Index;
 }
 
-/** What one disk has to remember of what its replica told others, which binds it through every restart. */
+/**
+ * The boot number, term and votes that a replica has exposed to other replicas. Its disk must preserve them
+ * across every restart.
+ */
 interface Said {
   boot: number;
-  /** The highest term it made a promise in. */
+  /**
+   * The highest term in which the replica sent a vote, a vote request, an acknowledgement or a message as
+   * leader.
+   */
   term: Term;
   readonly votes: Map<Term, MemberId>;
 }
 
 /**
- * Within a boot: term, commit index and applied index never go back, and a vote given is not taken back
- * within its term. Across boots: the boot number grows, and the replica comes back in no lower a term,
- * and with the same vote, as it promised others in a message. No member votes twice in a term, not even
- * with a copy of its disk, or with one that was set back.
+ * Checks that a replica's state never regresses. Within one boot (one opening of the storage), the term,
+ * commit index and applied index never decrease, and a vote does not change within its term. Across boots,
+ * the boot number increases, and the replica restarts with a term no lower than, and the same vote as, those
+ * it has sent to other replicas. No member votes twice in a term, even when it runs from a copied or
+ * rolled-back disk.
  *
- * Does not check: promises never sent (persisted-survives); what a disk remembers that was emptied, which
- * makes another member of it, or set back, which is a fault and no mistake of the replica's.
+ * Does not check: state that was never sent (persisted-survives does), the state on a wiped disk, which
+ * belongs to a new member, or the state on a rolled-back disk, which is an injected fault and not a bug in
+ * the replica.
  */
 export class Monotone implements Checker {
   readonly name = 'monotone';
   readonly property =
-    'Term, vote within a term, commit index and applied index never go back (paper 5.1, 5.2, 5.3).';
+    'The term, the vote within a term, the commit index and the applied index never regress (paper 5.1, 5.2, 5.3).';
   readonly watches = ['opened', 'sent', 'step'] as const;
   readonly #reached = new Map<NodeId, Reached>();
-  /** By machine, then by incarnation. */
+  /** The state that each replica has exposed in messages, by machine and then by incarnation. */
   readonly #said = new Map<NodeId, Map<Incarnation, Said>>();
-  /** Of each member in each term, on whatever machine it was cast. */
+  /** The vote of each member identity in each term, regardless of the machine from which it was sent. */
   readonly #votes = new Map<string, Map<Term, MemberId>>();
 
   observe(world: WorldObservation): Violation | null {
@@ -80,11 +88,11 @@ export class Monotone implements Checker {
       return `${replica} opened with boot ${identity.boot}, after boot ${earlierBoot}`;
     }
     if (hardState.term < said.term) {
-      return `${replica} made promises in term ${said.term} and came back in term ${hardState.term}`;
+      return `${replica} voted, led or acknowledged entries in term ${said.term}, but restarted in term ${hardState.term}`;
     }
     const vote = said.votes.get(hardState.term);
     if (!vote || (hardState.votedFor && sameMember(vote, hardState.votedFor))) return null;
-    return `${replica} told ${vote.id} its vote of term ${hardState.term} and came back with ${voteFor(hardState.votedFor)}`;
+    return `${replica} voted for ${vote.id} in term ${hardState.term}, but restarted with ${voteFor(hardState.votedFor)}`;
   }
 
   #noteSaid(replica: NodeId, { from, to, message }: Envelope): string | null {

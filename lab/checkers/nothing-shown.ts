@@ -1,19 +1,19 @@
 import type { Operation } from '../workload/history.ts';
 import type { Violation } from './checker.ts';
 
-/** What a run was to put to the test. */
+/** The data needed to decide whether a run tested anything. */
 export interface RunEvidence {
   readonly operations: readonly Operation[];
-  /** While clients ran, faults and all. */
+  /** The start of the period in which clients ran and faults were injected. `toMs` is its end. */
   readonly fromMs: number;
   readonly toMs: number;
   readonly missed: readonly MissedFault[];
 }
 
-/** A fault that had nothing to strike. */
+/** A scheduled fault that was never injected or had no effect, because it found no target. */
 export interface MissedFault {
   readonly sentence: string;
-  /** By when, and within what time, somebody could have been there. */
+  /** The time at which the fault was given up. `withinMs` is how long it had waited for a target. */
   readonly atMs: number;
   readonly withinMs: number;
 }
@@ -21,14 +21,15 @@ export interface MissedFault {
 export const nothingShown = 'shows-something';
 
 /**
- * A run in which nothing went wrong shows something only if something could have. Where a fault met nobody, or nothing
- * was acknowledged for the first half of the run, the other checkers had nothing to find fault with: that is no pass, and
- * no violation either.
+ * Detects a run that tested nothing. A run without violations is meaningful only if a violation could have
+ * occurred. If a fault found no target, or no operation was acknowledged in the first half of the run, the
+ * other checkers had nothing to check. Such a run is reported as undecided, which is neither a pass nor a
+ * failure.
  */
 export function findNothingShown({ operations, fromMs, toMs, missed }: RunEvidence): Violation | null {
   const undecided = ({ sentence, ...when }: MissedFault): Violation => ({
     checker: nothingShown,
-    sentence: `the run shows nothing: ${sentence}`,
+    sentence: `the run is inconclusive: ${sentence}`,
     ...when,
     undecided: true,
   });
@@ -38,7 +39,7 @@ export function findNothingShown({ operations, fromMs, toMs, missed }: RunEviden
   const isServed = operations.some(({ outcome }) => outcome?.kind === 'ok' && outcome.atMs <= servedBy);
   if (isServed) return null;
   return undecided({
-    sentence: `nothing was acknowledged from ${fromMs} ms to ${servedBy} ms, the first half of it, so faults had nothing to break`,
+    sentence: `nothing was acknowledged in the first half of the run (${fromMs} ms to ${servedBy} ms), so the faults had nothing to break`,
     atMs: servedBy,
     withinMs: servedBy - fromMs,
   });

@@ -4,13 +4,13 @@ import { outages } from '../workload/availability.ts';
 import type { Operation } from '../workload/history.ts';
 import type { Violation } from './checker.ts';
 
-/** For how long clients may wait though a quorum could serve them. */
+/** The timeouts that determine how long clients may have to wait while a quorum is able to serve them. */
 export interface ServiceBounds {
-  /** The longest election timeout. */
+  /** The maximum election timeout. */
   readonly electionTimeoutMs: number;
-  /** After which a client asks somebody else. */
+  /** The time after which a client gives up on a replica and tries another one. */
   readonly clientTimeoutMs: number;
-  /** How long it may take all clients to notice that a machine has lost its power. Default: no time. */
+  /** The time that all clients may need to detect that a machine has lost power. Default: 0. */
   readonly noticesWithinMs?: number;
 }
 
@@ -22,17 +22,20 @@ interface Stretch {
 export const serves = 'serves-while-it-can';
 
 /**
- * In random runs that held, clients hardly ever waited for longer than their timeout, after which they leave whoever does not
- * answer, and one longest election timeout; and for twice as long where everybody left is needed for a quorum.
+ * Returns the longest acceptable wait. In random runs without violations, clients almost never waited longer
+ * than one client timeout (after which they leave an unresponsive replica) plus one maximum election timeout,
+ * or twice that when the quorum needed every remaining replica. The limit is three times that sum, plus the
+ * time to detect power loss.
  */
 function longestWaitMs({ clientTimeoutMs, electionTimeoutMs, noticesWithinMs = 0 }: ServiceBounds): number {
   return 3 * (clientTimeoutMs + electionTimeoutMs) + noticesWithinMs;
 }
 
 /**
- * Whether its disks and state machines are quick enough for what clients ask, faults aside, and all answers reach them: who waits
- * for one that was lost is served, and does not know it. Without a cache a leader whose disk hangs has nothing to bring its
- * successor up to date with (docs/decisions/0009).
+ * Returns whether a scenario can be expected to serve clients whenever it has a quorum. Apart from faults,
+ * its disks and state machines must be fast enough for the workload. No responses may be dropped, because a
+ * client whose response is lost appears unserved. The entry cache must be enabled, because without it a
+ * leader whose disk hangs cannot bring its successor up to date (docs/decisions/0009).
  */
 export function owesService({ cluster, disk, workload }: Scenario): boolean {
   const applyMs = cluster.applyLatency?.toMs ?? 0;
@@ -45,16 +48,21 @@ export function owesService({ cluster, disk, workload }: Scenario): boolean {
 }
 
 /**
- * A cluster owes service while a quorum of it is sound and connected, faults or none (paper, 5.6). From each change of what is
- * broken on it has some time for that. It says nothing of how well clients are served, nor of times in which a quorum is
- * merely slow.
+ * Tracks the periods in which a cluster is required to serve clients: whenever a quorum is healthy and
+ * connected, even during faults (paper 5.6). After each change in the active faults, the cluster gets a grace
+ * period. This class does not measure the quality of service, and ignores periods in which a quorum is slow.
  */
 export class Obligations {
   readonly #stretches: Stretch[] = [];
   #picture: string | null = null;
   #sinceMs = 0;
 
-  /** @param quorum - who could serve now, in words that change with what is broken; null: nobody owes anything. */
+  /**
+   * Records which quorum is able to serve from `atMs` on.
+   *
+   * @param quorum - A description of that quorum, which changes when the active faults do. Null if no quorum
+   *   is able to serve.
+   */
   note(atMs: number, quorum: string | null): void {
     if (quorum === this.#picture) return;
     this.#end(atMs);
@@ -62,7 +70,10 @@ export class Obligations {
     this.#sinceMs = atMs;
   }
 
-  /** The longest wait that was owed an end, within times in which nothing changed; null: none was. */
+  /**
+   * Returns the longest time that clients waited within a period in which service was required and no fault
+   * started or ended. Returns null if they never waited in such a period.
+   */
   longestWait(
     operations: readonly Operation[],
     changedAtMs: readonly number[],
@@ -80,8 +91,9 @@ export class Obligations {
   }
 
   /**
-   * Two who began to lead, one after the other, though nothing had changed for so long; null: leadership settled each time. One may
-   * be late: a leader that could not go on.
+   * Finds two successive elections that both happened more than `afterMs` after the last change in the
+   * faults. Returns null if leadership always settled. A single late election is allowed, because the
+   * previous leader may have been unable to continue.
    */
   restless<Leadership extends { readonly atMs: number }>(
     leaderships: readonly Leadership[],
@@ -95,7 +107,7 @@ export class Obligations {
     return null;
   }
 
-  /** Times in which a quorum could serve, and nothing struck or ended. */
+  /** Returns the intervals in which a quorum was able to serve and no fault started or ended. */
   #owed(changedAtMs: readonly number[], untilMs: number): Stretch[] {
     this.#end(untilMs);
     this.#picture = null;
@@ -126,8 +138,8 @@ export function findRestless(
   if (found === null) return null;
   const [first, { replica, term, atMs }] = found;
   const sentence =
-    `${first.replica} began to lead term ${first.term}, and ${replica} term ${term}, though a quorum was sound and connected, and ` +
-    `nothing had changed for ${afterMs} ms: leadership does not settle`;
+    `${first.replica} became leader in term ${first.term}, and then ${replica} in term ${term}, although a quorum was healthy and connected and ` +
+    `the faults had not changed for ${afterMs} ms: leadership does not settle`;
   return { checker: serves, sentence, atMs, withinMs: afterMs };
 }
 
@@ -138,7 +150,7 @@ export function findUnserved(
   const boundMs = longestWaitMs(bounds);
   if (wait === null || wait.toMs - wait.fromMs <= boundMs) return null;
   const sentence =
-    `clients waited from ${Math.round(wait.fromMs)} ms to ${Math.round(wait.toMs)} ms with nothing acknowledged, though a quorum ` +
-    `was sound and connected and nothing changed; at most ${boundMs} ms were allowed`;
+    `clients waited from ${Math.round(wait.fromMs)} ms to ${Math.round(wait.toMs)} ms with nothing acknowledged, although a quorum ` +
+    `was healthy and connected and the faults did not change; at most ${boundMs} ms were allowed`;
   return { checker: serves, sentence, atMs: wait.toMs, withinMs: boundMs };
 }

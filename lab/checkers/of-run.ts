@@ -15,10 +15,10 @@ import { MemoryBounded } from './memory-bounded.ts';
 import { OneCluster } from './one-cluster.ts';
 import type { StateDigest } from './replica-equality.ts';
 
-/** As the replicas encode commands, and the results of sessions: the node's default. */
+/** The node's default codec, which the replicas use for commands and session results. */
 const codec = msgpackCodec<KvCommand>();
 
-/** What judges a run of a scenario by what happens on all of its machines. */
+/** Creates the checkers for a scenario that need the observations from all machines of the cluster. */
 export function clusterCheckers(
   { cluster, timeline, workload }: Scenario,
   history: History,
@@ -28,7 +28,7 @@ export function clusterCheckers(
   const hasSessions = workload.sessions || hasOutside(workload);
   const keepsToDrift = clockDriftPerMille !== null && keepToDrift(timeline, clockDriftPerMille);
   return [
-    // Whatever the others find once there are two comes of that.
+    // This checker comes first: once there are two clusters, that is the cause of any other violation.
     new OneCluster(),
     ...standardCheckers({
       history,
@@ -42,15 +42,17 @@ export function clusterCheckers(
 }
 
 export interface ReplicaSources {
-  /** Requests that wait for their outcome at the replica of this machine. */
+  /** Returns the number of pending requests on this machine's replica. */
   readonly pendingRequests: (machine: NodeId) => number;
   readonly diskBytes: (machine: NodeId) => number;
 }
 
 /**
- * What judges each replica by itself, and asks more of it than it says to others.
+ * Creates the checkers that examine each replica on its own. They need internal state that replicas do not
+ * send to each other.
  *
- * @param isOwnBuild - another build keeps another account of its core, which only itself can read.
+ * @param isOwnBuild - False if the replica runs a different build of the library. The checkers that read the
+ *   core's state are then omitted, because its layout may differ.
  */
 export function replicaCheckers(
   { cluster, expect }: Scenario,
@@ -64,7 +66,7 @@ export function replicaCheckers(
     ...(entriesMax === null && bytesMax === null
       ? []
       : [new LogBounded({ entriesMax, bytesMax, diskBytes })]),
-    // Proposals and reads are bounded apart.
+    // The limit is doubled because proposals and reads are limited separately.
     ...(memoryBounded && isOwnBuild
       ? [new MemoryBounded({ pendingRequestsMax: 2 * cluster.limits.pendingRequests, pendingRequests })]
       : []),

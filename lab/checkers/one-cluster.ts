@@ -4,23 +4,27 @@ import { type Checker, endsProcess, type Violation, type WorldObservation } from
 interface Cluster {
   readonly clusterId: string;
   readonly founder: NodeId;
-  /** Something is committed, or another replica holds the first entry durably. */
+  /** True once an entry is committed or a second replica holds the first entry durably. */
   isOne: boolean;
-  /** Its founder died before that. */
+  /** True once the process of the replica that bootstrapped the cluster has died. */
   isLost: boolean;
 }
 
 /**
- * Two clusters where there was one would each serve clients, and neither know of the other: no checker of a single log finds
- * fault with that. It goes by what is written. A cluster that its founder alone held, and committed nothing of, was
- * none yet: if the founder dies others may found one. There the judging ends, as every checker knows of one cluster only.
+ * Checks that only one cluster is ever bootstrapped, based on the cluster ids in written entries. Two
+ * clusters would each serve clients without knowing of the other, and checkers that assume a single log would
+ * not detect that. A cluster is not established while only its bootstrap node holds its entries and nothing
+ * is committed. If that node dies, the others may legitimately bootstrap a new cluster. The run is then
+ * reported as undecided, because all checkers assume a single cluster.
  */
 export class OneCluster implements Checker {
   readonly name = 'one-cluster';
-  readonly property = 'Whoever founds a cluster founds the only one (docs/identity.md).';
+  readonly property = 'At most one cluster is ever bootstrapped (docs/identity.md).';
   readonly watches = ['write', 'persisted', 'raft-event'] as const;
   #first: Cluster | null = null;
-  /** By whom the first cluster was written of, with which write. */
+  /**
+   * For each replica, the id of its latest write that contained a configuration entry of the first cluster.
+   */
   readonly #writes = new Map<NodeId, RequestId>();
 
   observe(world: WorldObservation): Violation | null {
@@ -41,7 +45,7 @@ export class OneCluster implements Checker {
         if (entry.clusterId === clusterId) continue;
         const sentence =
           `${replica} wrote entry ${entry.index} of cluster ${entry.clusterId}, ` +
-          `where ${founder} had written of cluster ${clusterId}`;
+          `but ${founder} had already bootstrapped cluster ${clusterId}`;
         const isNoMatter = isLost && !isOne;
         return { checker: this.name, sentence, atMs, ...(isNoMatter ? { undecided: true } : {}) };
       }

@@ -4,10 +4,11 @@ import type { Violation } from './checker.ts';
 export const overloadRefused = 'overload-refused';
 
 /**
- * An overload was one, and was met as it should: a part of it was refused for that reason, and a part acknowledged.
- * Without a refusal nothing was shown, and a cluster that refuses all, or lets all of it wait, serves nobody.
+ * Checks that the cluster shed load during an overload: some operations must be refused with `Overloaded` and
+ * some must be acknowledged. Without a refusal, the run did not test overload handling. Without an
+ * acknowledgement, the cluster refused or queued everything and served no client.
  *
- * @param offered - the operations of the overload.
+ * @param offered - The operations issued as part of the overload.
  */
 export function findOverloadNotRefused(offered: readonly Operation[], atMs: number): Violation | null {
   const refused = offered.filter(
@@ -16,7 +17,7 @@ export function findOverloadNotRefused(offered: readonly Operation[], atMs: numb
   const acknowledged = offered.filter(({ outcome }) => outcome?.kind === 'ok').length;
   if (refused > 0 && acknowledged > 0) return null;
   const sentence =
-    `of ${offered.length} operations of the overload ${refused} were refused as overloaded and ` +
-    `${acknowledged} acknowledged; some of each were expected`;
+    `of ${offered.length} operations during the overload, ${refused} were refused as overloaded and ` +
+    `${acknowledged} were acknowledged; expected at least one of each`;
   return { checker: overloadRefused, sentence, atMs };
 }

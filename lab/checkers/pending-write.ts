@@ -3,17 +3,17 @@ import type { RequestId } from '../../src/raft/identity.ts';
 import type { Index, Term } from '../../src/raft/log/entry.ts';
 import type { LogTerms } from './log-terms.ts';
 
-/** A write handed to the storage and not yet durable: some, all or none of it is on the disk. */
+/** A write that was submitted to the storage but is not durable yet. Any part of it may be on disk. */
 export interface PendingWrite {
   readonly writeId: RequestId;
   readonly hardState: HardState | null;
   readonly cutFrom: Index | null;
-  /** Terms of its entries, which follow the log's end after the cut. */
+  /** The terms of the write's entries, which are appended after any truncation. */
   readonly terms: readonly Term[];
   readonly floor: { readonly index: Index; readonly term: Term } | null;
 }
 
-/** Does to a log what a write does. */
+/** Applies a write to the model of a log. */
 export function replay(write: PendingWrite, log: LogTerms): void {
   if (write.floor !== null) log.beginAfter(write.floor.index, write.floor.term);
   if (write.cutFrom !== null) log.cut(write.cutFrom);
@@ -21,11 +21,11 @@ export function replay(write: PendingWrite, log: LogTerms): void {
 }
 
 /**
- * Does to a log that may be damaged what a write does: to what is held up to the first thing that is missing, and to all
- * that was promised, which is the very same log while nothing is missing. What begins at or before something missing
- * takes its place, and that of all that follows.
+ * Applies a write to both models of a possibly damaged log: `persisted`, the entries before the first missing
+ * one, and `expected`, all entries that the replica acknowledged. The two are the same object while the log
+ * is intact. A write that starts at or before a missing entry replaces that entry and all later ones.
  *
- * @returns what is promised from then on.
+ * @returns The new expected log.
  */
 export function replayBoth(write: PendingWrite, persisted: LogTerms, promised: LogTerms): LogTerms {
   const { cutFrom, terms, floor } = write;
@@ -38,7 +38,7 @@ export function replayBoth(write: PendingWrite, persisted: LogTerms, promised: L
   return promised;
 }
 
-/** Whether entries of the log go by a write, from its end on. */
+/** Returns whether the write removes entries from the end of the log. */
 export function cuts({ cutFrom, floor }: PendingWrite, log: LogTerms): boolean {
   if (cutFrom !== null && cutFrom <= log.lastIndex) return true;
   return floor !== null && floor.index < log.lastIndex && !log.mayHold(floor.index, floor.term);

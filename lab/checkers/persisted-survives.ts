@@ -13,28 +13,33 @@ import { isBefore, LogTerms } from './log-terms.ts';
 import type { ReplicaBook } from './replica-book.ts';
 
 /**
- * Holds what a storage recovers against what it acknowledged. Writes are atomic and ordered, so the log
- * must be the replay of all acknowledged writes and of some first few of those under way, exactly: nothing
- * acknowledged missing, nothing cut come back, nothing invented. The hard state may be of any of them from
- * the last acknowledged on (it may reach the disk before its write's entries).
+ * Compares what a storage recovers with what it acknowledged. Writes are atomic and ordered, so the recovered
+ * log must equal the replay of all acknowledged writes plus some prefix of the pending writes. No
+ * acknowledged entry may be missing, no truncated entry may reappear, and no entry may be invented. The hard
+ * state may come from the last acknowledged write or from any pending write, because it can reach the disk
+ * before the entries of the same write.
  *
- * A disk that rotted may have lost anything. It must say so (docs/decisions/0010): what it says it holds is true, and
- * what was acknowledged and is not held is within what it says is missing, at this opening and every one after it
- * until as much is held again. Term and vote are not let go for that. Nothing may be missing where nothing rotted.
+ * A disk with bit rot may have lost any data, but the storage must report the loss (docs/decisions/0010). The
+ * entries that it reports as held must be correct. Every acknowledged entry that it no longer holds must be
+ * within the range that it reports as missing, each time it is opened, until the log has caught up again. The
+ * term and vote must still be preserved. Without bit rot, nothing may be missing.
  *
- * A disk that was emptied makes another server, with an incarnation never seen before; and so does a replica
- * that gives its disk up, which it may do only when the cluster has told it that it does not take it any more, or
- * when what it had promised rotted: its hard state, its identity, or the floor of its log.
+ * A wiped disk yields a new server with a previously unseen incarnation. So does a replica that discards its
+ * own storage, which it may do in only two cases: the cluster has notified it that it is no longer accepted,
+ * or bit rot hit its hard state, its identity or the floor (compaction point) of its log.
  *
- * Does not check: the bytes of entries (log-matching and state-machine-safety know them by their digests,
- * once they are applied), and disks that were set back on purpose.
+ * Does not check: the content of entries (log-matching and state-machine-safety compare their digests once
+ * they are applied), or disks that were deliberately rolled back.
  */
 export class PersistedSurvives extends BookedChecker implements Checker {
   readonly name = 'persisted-survives';
   readonly property =
     'A reopened storage holds every write it acknowledged, and no state it never had (paper, figure 2).';
   readonly watches = ['opened', 'received'] as const;
-  /** Who was told, in its present boot, that its pair is taken no more, by machine. */
+  /**
+   * The machines whose replica was notified, in its current boot, that the cluster no longer accepts its
+   * member identity.
+   */
   readonly #mayForget = new Set<NodeId>();
   readonly #setBack = new Set<NodeId>();
   readonly #rotten = new Map<NodeId, Rotten>();
@@ -68,8 +73,10 @@ export class PersistedSurvives extends BookedChecker implements Checker {
   }
 
   /**
-   * What was promised is read at each opening. Twice, since what rots while a storage is being opened shows at the
-   * opening after it. The log may show what rotted long after, when it is read.
+   * Records that the storage opened without damage. The hard state, identity and compaction point are read on
+   * every open, so after two such opens bit rot no longer excuses their loss. Two are needed because rot that
+   * occurs during one open shows only at the next. Rot in the log can still show much later, when the entry
+   * is read.
    */
   #noteWhole(replica: NodeId): void {
     const rotten = this.#rotten.get(replica);
@@ -85,7 +92,7 @@ export class PersistedSurvives extends BookedChecker implements Checker {
       const { damage, covered } = recovered;
       const lost = damage ?? covered;
       if (lost !== undefined && !this.#rotten.has(replica)) {
-        return `${replica} says that its log is damaged, and nothing rotted on its disk: ${lost.report}`;
+        return `${replica} reports that its log is damaged, but its disk had no bit rot: ${lost.report}`;
       }
       const snapshots = {
         mayBeLost: this.#rotten.get(replica)?.isSnapshot === true,
@@ -101,20 +108,26 @@ export class PersistedSurvives extends BookedChecker implements Checker {
     }
     const mayBeLost = this.#mayForget.has(replica) || this.#rotten.get(replica)?.ofPromises === true;
     if (mayBeLost && !this.#incarnations.has(incarnation)) return null;
-    return `${replica} came back as incarnation ${incarnation}, having lost the disk of ${book.identity.incarnation}`;
+    return `${replica} restarted as incarnation ${incarnation}, having lost the storage of ${book.identity.incarnation}`;
   }
 }
 
 type Opened = Extract<Observation, { readonly kind: 'opened' }>;
 
-/** What snapshots may have to do with where a log begins. */
+/** The ways in which snapshots may have changed where a recovered log begins. */
 interface Snapshots {
   readonly mayBeLost: boolean;
-  /** One makes up for what rotted: the log begins after that one instead of after its floor. */
+  /**
+   * True if a snapshot covers the damaged entries, so that the log begins after that snapshot instead of
+   * after its floor (compaction point).
+   */
   readonly fillHole: boolean;
 }
 
-/** Whoever died before it could say that it had stored one begins with the state in it. */
+/**
+ * Returns whether the replica has a snapshot at `index`. A replica that crashed before it could report a
+ * stored snapshot restarts with that snapshot's index as its applied index.
+ */
 function isSnapshotAt(index: Index, { snapshot }: ReplicaBook, appliedIndex: Index): boolean {
   return index === snapshot.index || (index > snapshot.index && index === appliedIndex);
 }
@@ -122,11 +135,14 @@ function isSnapshotAt(index: Index, { snapshot }: ReplicaBook, appliedIndex: Ind
 interface Rotten {
   readonly ofPromises: boolean;
   readonly isSnapshot: boolean;
-  /** Opened whole once since. */
+  /** True if the storage has been opened without damage since the bit rot. */
   readonly isOver: boolean;
 }
 
-/** What is said to another incarnation or boot, however late it comes, excuses nothing. */
+/**
+ * Returns whether the message permits the replica to wipe its storage. A message addressed to a different
+ * incarnation or boot number does not, even if it arrives now.
+ */
 function tellsToForget({ to, message }: Envelope, book: ReplicaBook | null): boolean {
   if (message.kind !== 'JoinAnswer' || message.answer !== 'boot-went-back' || book === null) return false;
   const { incarnation, boot } = book.identity;
@@ -164,7 +180,8 @@ function checkLog(
   const saysMissing = recovered.hardState.missing !== undefined;
   for (const { promised, persisted } of book.possible(recovered.floor)) {
     const logs = asRecovered(promised, recovered.floor, snapshots);
-    // An older snapshot may be there again, whose removal a power cut undid, and what followed it has not been removed yet.
+    // Power loss may have undone the removal of an older snapshot, while the entries after that snapshot are
+    // still on disk.
     if (snapshots.mayBeLost) logs.push(beginningEarlier(promised, recovered.floor));
     if (logs.some((log) => sameLog(log, found))) return null;
     if (saysMissing && sameLog(persisted, found)) return null;
@@ -175,10 +192,10 @@ function checkLog(
     const had = `${replica} persisted entry ${lost} of term ${persisted.termAt(lost)}`;
     const instead = found.termAt(lost);
     return instead === null
-      ? `${had}, never cut it, and recovered a log that ends at ${found.lastIndex}`
-      : `${had}, never cut it, and recovered one of term ${instead} in its place`;
+      ? `${had}, never truncated it, but recovered a log that ends at ${found.lastIndex}`
+      : `${had}, never truncated it, but recovered an entry of term ${instead} at that index`;
   }
-  return `${replica} recovered a log it never had: ${describeLog(found)}; persisted was ${describeLog(persisted)}, the last write issued would make it ${describeLog(issued)}`;
+  return `${replica} recovered a log it never had: ${describeLog(found)}; the persisted log was ${describeLog(persisted)}, and with all pending writes it would be ${describeLog(issued)}`;
 }
 
 function asRecovered(log: LogTerms, { index, term }: LogPosition, { fillHole }: Snapshots): LogTerms[] {
@@ -194,7 +211,10 @@ function beginningEarlier(log: LogTerms, floor: LogPosition): LogTerms {
   return earlier;
 }
 
-/** Of every possible log the claim may be true of one. */
+/**
+ * Checks the damage report of a recovered log. The report must be accurate for at least one of the logs that
+ * the crash could have left.
+ */
 function checkDamaged(
   replica: NodeId,
   book: ReplicaBook,
@@ -211,7 +231,8 @@ function checkDamaged(
     if (claims.includes(null)) return null;
     if (saysMissing && falseClaim(recovered, persisted, past) === null) return null;
     claimed ??= claims[0] ?? null;
-    // A leader's log takes the place of what a lost snapshot held, and does not reach its end yet.
+    // The leader's entries are replacing those that a lost snapshot covered, but do not reach the snapshot's
+    // index yet.
     const lost = snapshots.mayBeLost && saysMissing ? book.lostUpTo(recovered.damage.end) : null;
     const isOfLeader = new LogTerms(recovered).firstDifference(persisted, recovered.lastIndex) === null;
     if (lost !== null && isOfLeader && falseClaim(recovered, lost, past) === null) return null;
@@ -219,7 +240,10 @@ function checkDamaged(
   return `${replica} recovered a damaged log and claims ${claimed}`;
 }
 
-/** What is missing stays missing over a restart, until as much is held. */
+/**
+ * Checks that a replica still reports its missing entries after a restart, until its log has caught up with
+ * the log that it lost.
+ */
 function checkRemembered(replica: NodeId, book: ReplicaBook, recovered: RecoveredLog): string | null {
   const { hardState, damage } = recovered;
   const found = new LogTerms(recovered);
@@ -235,8 +259,8 @@ function checkRemembered(replica: NodeId, book: ReplicaBook, recovered: Recovere
   const { last } = book.lost;
   if (said.some((missing) => !isBefore(reaches(missing), last))) return null;
   return (
-    `${replica} lost what it held up to entry ${last.index} of term ${last.term}, recovered a log that ends at ` +
-    `${found.lastIndex}, and does not say that so much is missing`
+    `${replica} lost entries that it held up to entry ${last.index} of term ${last.term}, recovered a log that ends at ` +
+    `${found.lastIndex}, and does not report all of them as missing`
   );
 }
 

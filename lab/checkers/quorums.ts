@@ -1,24 +1,30 @@
 import type { MemberId } from '../../src/raft/identity.ts';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
 
-/** A pair as a key. */
+/** Returns a string key for a member identity (id and incarnation). */
 export function pairOf({ id, incarnation }: MemberId): string {
   return `${id}/${incarnation}`;
 }
 
-/** Whether these pairs can decide alone: a majority of each set that there is. */
+/**
+ * Returns whether these member identities form a quorum: a majority of each voter set of the configuration.
+ */
 export function isQuorum(configuration: Configuration, agreed: ReadonlySet<string>): boolean {
   return setsOf(configuration).every((set) => isMajority(set, agreed));
 }
 
-/** The sets of pairs of which each needs a majority; none before the first configuration. */
+/**
+ * Returns the non-empty voter sets, each of which needs a majority, as identity keys. The empty configuration
+ * has none.
+ */
 function setsOf({ voters, outgoing }: Configuration): string[][] {
   return [voters, outgoing].filter((set) => set.length > 0).map((set) => set.map(pairOf));
 }
 
 /**
- * Two quorums, one of each configuration, that have nobody in common; null when there are none, so that
- * the two can never decide differently. Tries every split of the voters: clusters are small.
+ * Finds two quorums, one from each configuration, that have no member in common. Returns null if there are
+ * none, in which case the two configurations can never make conflicting decisions. The search tries every
+ * split of the voters, which is affordable because clusters are small.
  */
 export function disjointQuorums(a: Configuration, b: Configuration): [string[], string[]] | null {
   const [aSets, bSets] = [setsOf(a), setsOf(b)];
@@ -34,8 +40,9 @@ export function disjointQuorums(a: Configuration, b: Configuration): [string[], 
 }
 
 /**
- * Whether one configuration may directly follow another one: the voters stay, or the change goes through a
- * joint configuration of both sets (dissertation 4.3), forwards or, when it is aborted, back.
+ * Returns whether `after` may directly follow `before`. Either the voters stay the same, or the change goes
+ * through a joint configuration of both voter sets (dissertation 4.3). A joint configuration is left for the
+ * new voters, or for the old voters if the change is aborted.
  */
 export function mayFollow(before: Configuration, after: Configuration): boolean {
   const [voters, outgoing] = [keyOf(after.voters), keyOf(after.outgoing)];

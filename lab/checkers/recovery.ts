@@ -1,14 +1,17 @@
 import type { Operation } from '../workload/history.ts';
 
-/** The operation that showed a cluster back at work, and how long after the given moment it returned. */
+/**
+ * The first operation that showed that a cluster was serving again, and the time from a given moment until
+ * that operation returned.
+ */
 export interface Recovery {
   readonly operation: Operation;
   readonly durationMs: number;
 }
 
 /**
- * Of the operations called at or after `atMs`, the one acknowledged first; null when none was. One called
- * before proves nothing: it may have been decided before, too.
+ * Returns the first operation to be acknowledged among those called at or after `atMs`, or null if there is
+ * none. An operation called earlier does not prove recovery, because it may also have been committed earlier.
  */
 export function recoveryAfter(operations: readonly Operation[], atMs: number): Recovery | null {
   let first: Recovery | null = null;
@@ -17,7 +20,7 @@ export function recoveryAfter(operations: readonly Operation[], atMs: number): R
     const { outcome, calledAtMs } = operation;
     if (calledAtMs < atMs || outcome?.kind !== 'ok') continue;
     if (first === null || outcome.sequence < firstSequence) {
-      // Clocks count microseconds; a difference of their fractions is rounded to them again.
+      // Clocks have microsecond resolution, so round the floating-point difference back to microseconds.
       first = { operation, durationMs: Math.round((outcome.atMs - atMs) * 1000) / 1000 };
       firstSequence = outcome.sequence;
     }
@@ -25,7 +28,7 @@ export function recoveryAfter(operations: readonly Operation[], atMs: number): R
   return first;
 }
 
-/** Who of all that still wait had no answer since then. */
+/** Returns the clients that have a pending operation and have had no operation acknowledged since `atMs`. */
 export function unansweredSince(operations: readonly Operation[], atMs: number): number[] {
   const answered = new Set(
     operations.flatMap(({ client, outcome }) =>

@@ -1,21 +1,24 @@
 import type { Operation } from '../workload/history.ts';
 
-/** A value as a small integer: 0 for absent (null), `JUNK` for all that nobody ever asks about. */
+/**
+ * A register value interned as a small integer. `ABSENT` (0) represents null, and `JUNK` represents every
+ * value that no operation reads or expects.
+ */
 export type Value = number;
 export const ABSENT: Value = 0;
 export const JUNK: Value = -1;
-/** Where an operation needs no particular value, or sets none. */
+/** The marker for an operation that needs no particular value, or that sets no value. */
 export const NONE: Value = -2;
 
 /**
- * An operation that took effect once between its call and its return.
+ * An acknowledged operation, which took effect exactly once between its call and its return.
  *
- * | kind    | a                                 | needs    | sets  |
- * |---------|-----------------------------------|----------|-------|
- * | read    | read                              | value    |       |
- * | write   | write                             |          | value |
- * | swap    | compare-and-set that swapped      | expected | value |
- * | refused | compare-and-set that did not swap | anything but `needs` |  |
+ * | kind    | operation                         | requires             | sets  |
+ * |---------|-----------------------------------|----------------------|-------|
+ * | read    | read                              | the value read       |       |
+ * | write   | write                             |                      | value |
+ * | swap    | compare-and-set that swapped      | the expected value   | value |
+ * | refused | compare-and-set that did not swap | anything but `needs` |       |
  */
 export interface CertainOperation {
   readonly source: Operation;
@@ -24,48 +27,69 @@ export interface CertainOperation {
   readonly sets: Value;
   readonly called: number;
   readonly returned: number;
-  /** A write that nothing can tell from not having been, once another write follows at once. */
+  /** True for a write that no operation can observe if it is ordered immediately before another write. */
   hideable: boolean;
 }
 
-/** Writes, or compare-and-sets, that may take effect at any time after their call, or never; all alike. */
+/**
+ * A class of interchangeable writes or compare-and-sets with unknown outcomes. Each one may take effect at
+ * any time after its call, or never.
+ */
 export interface PossibleOperations {
-  /** `NONE` for writes. */
+  /** The value that the compare-and-sets expect, or `NONE` for writes. */
   readonly needs: Value;
   readonly sets: Value;
-  /** Ascending. */
+  /** The sequence numbers of the calls, in ascending order. */
   readonly calls: number[];
 }
 
-/** The operations on one register, ready for the search. */
+/** The operations on one register, preprocessed for the linearizability search. */
 export interface RegisterHistory {
-  /** In order of their returns. */
+  /** The acknowledged operations, in the order in which they returned. */
   readonly certain: readonly CertainOperation[];
   readonly possible: readonly PossibleOperations[];
-  /** For each certain operation X: those not returned before X, and called before X returned. */
+  /**
+   * For each operation X in `certain`, the positions of the operations that were in flight when X returned,
+   * including X.
+   */
   readonly open: readonly (readonly number[])[];
-  /** Values that only one operation sets (or the beginning), so that once left they never return. */
+  /**
+   * The values that are set only once, by an operation or as the initial value. Once overwritten, they never
+   * reappear.
+   */
   readonly setOnce: ReadonlySet<Value>;
-  /** For each value the certain reads and swaps that need it, in order of their returns. */
+  /**
+   * For each value, the positions of the acknowledged reads and swaps that need it, in the order in which
+   * they returned.
+   */
   readonly users: ReadonlyMap<Value, readonly number[]>;
-  /** For each value the last position at which it can matter whether it is there; absent: never. */
+  /**
+   * For each value, the last position in `certain` at which it matters whether the register holds that value.
+   * A value that never matters has no entry.
+   */
   readonly lastUse: ReadonlyMap<Value, number>;
 }
 
-/** What of a history to hold against a register. */
+/** Selects the part of a history that must be linearizable. */
 export interface Selection {
-  /** Only what was known by this sequence number: later returns are not known yet. */
+  /**
+   * Limits the history to the events up to this sequence number. Operations that return later count as still
+   * running.
+   */
   readonly untilSequence: number;
   /**
-   * Operations of which less is to be demanded: a read nothing; a write or compare-and-set may have set its
-   * value at any time after its call, or never, whatever was there before.
+   * The operations whose results are ignored. A relaxed read imposes no constraint. A relaxed write or
+   * compare-and-set may have set its value unconditionally at any time after its call, or never.
    */
   readonly relaxed: ReadonlySet<Operation>;
 }
 
 export const everything: Selection = { untilSequence: Number.POSITIVE_INFINITY, relaxed: new Set() };
 
-/** `operations` are all of one key. Failed ones never were; reads of unknown outcome say nothing. */
+/**
+ * Prepares the operations on a single key for the search. Failed operations are dropped because they had no
+ * effect, and reads with unknown outcomes because they impose no constraint.
+ */
 export function registerHistory(
   operations: readonly Operation[],
   selection: Selection = everything,
@@ -136,7 +160,7 @@ function certainOperation(source: Operation, intern: (value: number | null) => V
     const needs = intern(call.expected);
     return result.swapped ? took('swap', needs, intern(call.value)) : took('refused', needs, NONE);
   }
-  throw new Error(`operation ${source.id} is a ${call.kind}, its result a ${result.kind}`);
+  throw new Error(`operation ${source.id} is a ${call.kind}, but its result is that of a ${result.kind}`);
 }
 
 function possibleOperations(
@@ -161,11 +185,12 @@ function possibleOperations(
 }
 
 /**
- * A write of a value that nobody asks about may be put right before another write at no loss: taken out of
- * where it was in an order, it leaves what was there before it for longer, until the next change, which is
- * no swap, since none needs its value. One case is excepted: what was there before could be in the way of a
- * compare-and-set that this write let be refused. So it is not hideable if it is under way at any time
- * between the first write of a value and the return of a refused one that expects it.
+ * Marks the writes that the search may order immediately before another write. This loses no valid order for
+ * a write whose value no operation reads or expects: removing the write from its position leaves the previous
+ * value in place until the next change, and that change cannot be a swap, because no swap needs the written
+ * value. There is one exception: the previous value could make a refused compare-and-set succeed. A write is
+ * therefore not hideable if it is in flight at any time between the first write of a value and the return of
+ * a refused compare-and-set that expects that value.
  */
 function markHideable(certain: readonly CertainOperation[], possible: readonly PossibleOperations[]): void {
   const firstSet = new Map<Value, number>([[ABSENT, Number.NEGATIVE_INFINITY]]);
@@ -198,7 +223,7 @@ function markHideable(certain: readonly CertainOperation[], possible: readonly P
 function openOperations(certain: readonly CertainOperation[]): number[][] {
   const open: number[][] = certain.map(() => []);
   certain.forEach(({ called }, position) => {
-    // Backwards from its own return to the first return after its call.
+    // Walk backwards from the operation's own return to the first return after its call.
     for (let at = position; at >= 0 && (certain[at]?.returned ?? 0) > called; at -= 1) {
       open[at]?.push(position);
     }
@@ -232,7 +257,10 @@ function usersOf(certain: readonly CertainOperation[]): Map<Value, number[]> {
   return users;
 }
 
-/** A possible swap passes the use of what it sets on to what it needs. */
+/**
+ * Computes the last position at which each value matters. For a swap with an unknown outcome, the expected
+ * value matters for as long as the value that the swap sets does.
+ */
 function lastUses(
   certain: readonly CertainOperation[],
   possible: readonly PossibleOperations[],

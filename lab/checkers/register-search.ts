@@ -4,37 +4,46 @@ import { ABSENT, JUNK, NONE } from './register-history.ts';
 export type SearchResult = 'linearizable' | 'not-linearizable' | 'undecided';
 
 /**
- * Where a search stands. All certain operations before `position` (in order of returns) have taken effect,
- * and of the later ones those in `done`; `used` are the possible operations that were made to happen.
+ * One node of the search. All acknowledged (certain) operations before `position`, in order of return, have
+ * taken effect, and so have the later ones listed in `done`. `used` lists the operations with unknown
+ * outcomes (possible operations) that are assumed to have taken effect.
  */
 interface Point {
   readonly position: number;
   readonly state: Value;
-  /** Positions of certain operations, ascending. */
+  /**
+   * The positions of the acknowledged operations at or after `position` that have taken effect, in ascending
+   * order.
+   */
   readonly done: readonly number[];
-  /** Classes of possible operations, ascending, as often as used. */
+  /**
+   * The classes of unknown-outcome operations that have been used, in ascending order, repeated once per use.
+   */
   readonly used: readonly number[];
 }
 
 /**
- * Looks for one order of the operations of a register in which each takes effect between its call and its
- * return (Wing and Gong 1993; with memoisation, Lowe 2017). Depth first, by returns: the next operation to
- * return must take effect now, alone or after others that are under way ("just in time").
+ * Searches for an order of a register's operations in which each takes effect between its call and its return
+ * (Wing and Gong 1993; with memoisation, Lowe 2017). The search is depth-first, in order of returns: the next
+ * operation to return must take effect now, either alone or after other operations that are in flight ("just
+ * in time").
  *
- * What keeps it fast, each rule losing no order that matters:
- * - reads that fit the state, and refused compare-and-sets, take effect as soon as they can;
- * - a value that is set only once is not left while a read of it is outstanding;
- * - writes nobody asks about hide before another write;
- * - values that can no longer matter are all one;
- * - an operation of unknown outcome is used only to bring about a value that is needed, or to get away from
- *   one that is in the way; those alike are one class, and a point is not visited if it was with fewer used.
+ * These rules keep the search fast. None of them changes the result:
+ * - A read that matches the current value, or a refused compare-and-set, takes effect as early as possible.
+ * - A value that is set only once is not overwritten while a read of it is outstanding.
+ * - A write whose value is never observed is ordered immediately before another write.
+ * - All values that can no longer matter are treated as the same value.
+ * - An operation with an unknown outcome is used only to produce a value that is needed, or to overwrite a
+ *   value that blocks a refused compare-and-set. Interchangeable operations form one class, and a node is
+ *   skipped if it was already visited with a subset of the used operations.
  *
- * Keeping account of which operations of unknown outcome were used makes many points of one. So the search
- * goes without it where it can: `hasty` takes points for the same whatever was used, so what it finds is an
- * order, but it may miss one; `generous` lets them be used again and again, so when even that finds none
- * there is none. Only between the two the `exact` one is needed.
+ * Tracking which unknown-outcome operations were used multiplies the number of nodes, so two cheaper modes
+ * run first. `hasty` treats nodes as equal regardless of the operations used: any order that it finds is
+ * valid, but it may miss one. `generous` lets those operations be reused any number of times: if it finds no
+ * order, none exists. The `exact` mode runs only if neither gives a definite answer.
  *
- * @param stepsMax - gives up, `undecided`, after visiting so many points in one of them.
+ * @param stepsMax - The maximum number of nodes to visit in each mode. If the last mode exceeds it, the
+ *   result is `undecided`.
  */
 export function searchRegister(history: RegisterHistory, stepsMax: number): SearchResult {
   const hasty = run(new Search(history, 'hasty'), stepsMax);
@@ -70,12 +79,14 @@ function run(search: Search, stepsMax: number): SearchResult {
   }
 }
 
-/** A certain operation, by position, or a possible one, by class. */
+/**
+ * The operation to apply next: an acknowledged one, by position, or one with an unknown outcome, by class.
+ */
 type Move = { readonly certain: number } | { readonly possible: number };
 
 class Search {
   readonly #history: RegisterHistory;
-  /** Classes of possible operations by the value they set. */
+  /** The classes of unknown-outcome operations, keyed by the value that they set. */
   readonly #settersOf = new Map<Value, number[]>();
   readonly #visited = new Map<string, (readonly number[])[]>();
 
@@ -99,7 +110,10 @@ class Search {
     return position === this.#history.certain.length;
   }
 
-  /** False when this point, or a better one, was entered before. */
+  /**
+   * Marks a node as visited. Returns false if this node, or an equal one with fewer operations used, was
+   * visited before.
+   */
   visit({ position, state, done, used }: Point): boolean {
     const key = `${position} ${state} ${done.join(' ')}`;
     const before = this.#visited.get(key);
@@ -112,7 +126,9 @@ class Search {
     return true;
   }
 
-  /** What may happen next at a settled point, the likeliest first. */
+  /**
+   * Returns the operations that may take effect next at a node that `#settle` produced, most promising first.
+   */
   moves(point: Point): Move[] {
     const { certain, open } = this.#history;
     const { position, state, done } = point;
@@ -163,7 +179,10 @@ class Search {
     return this.#settle({ position: point.position, state, done, used });
   }
 
-  /** Lets everything happen that costs nothing, and passes the returns of what has happened. */
+  /**
+   * Applies every in-flight operation that is valid now and leaves the value unchanged, and advances
+   * `position` past the operations that have taken effect.
+   */
   #settle(point: Point): Point {
     const { certain, open } = this.#history;
     let { position, state, done } = point;
@@ -185,22 +204,26 @@ class Search {
   }
 
   /**
-   * Classes that can bring about, at once or in a chain of swaps, a value that an operation under way needs,
-   * and ways out of a value that is in the way.
+   * Returns the classes of unknown-outcome (possible) operations that are worth trying next. These are the
+   * classes that produce a value needed by an in-flight operation, directly or through a chain of swaps, and
+   * those that overwrite a value that blocks a refused compare-and-set.
    *
-   * No other need be tried first. Of the orders of all that is left, take one with the fewest possible
-   * operations, and of those one where they come as late as they can. It may begin with a certain operation,
-   * which is tried anyway; else let P, from v to x, be its first. All it has up to `next` is under way
-   * together, so that real time lets it change places. What comes right after P?
-   * - No write, for P could be left out; and nothing that fits v, for it could come before P.
-   * - A read or swap that needs x: P is tried. If it is a possible swap, what was said of P holds for it too,
-   *   except that what fits v moves before P. So a chain ends at a value that is needed. It does not end at
-   *   v: a read or refused compare-and-set after it could come before P, and a swap of v had its value.
-   * - Refused compare-and-sets that expect v, so that P is their way out. If `next` is one of them, P is
-   *   tried. Else let w come after the last of them. If w needs x, or is a possible write of v, all is as
-   *   above. A write of another value lets them come after itself, and P is for nothing. There remains a
-   *   certain write of v: after it they would still have v in their way, so P is tried then as well. It takes
-   *   a value that is written twice.
+   * Proof that no other class needs to be tried first. Among the valid orders of the remaining operations,
+   * take one with the fewest possible operations, placed as late as they can be. If it begins with a certain
+   * operation, that operation is tried anyway. Otherwise let P, which changes the value from v to x, be its
+   * first operation. All operations in the order up to `next` are in flight together, so real time allows
+   * them to be reordered. Consider the operation that directly follows P:
+   * - It is not a write, because P could then be omitted. It is not an operation that is valid at v, because
+   *   that could precede P.
+   * - If it is a read or swap that needs x, P is tried. If it is a possible swap, the argument for P applies
+   *   to it as well, except that operations valid at v move before P. A chain therefore ends at a value that
+   *   is needed. It does not end at v: a read or refused compare-and-set after the chain could precede P, and
+   *   a swap that expects v already had its value.
+   * - Otherwise it is a run of refused compare-and-sets that expect v, and P unblocks them. If `next` is one
+   *   of them, P is tried. If not, let w be the operation after the last of them. If w needs x, or is a
+   *   possible write of v, the cases above apply. If w writes another value, the refused operations could
+   *   follow w and P would be unnecessary. The remaining case is a certain write of v: after it, v would
+   *   still block them, so P is tried in that case too. This case requires a value that is written twice.
    */
   #usefulPossible(point: Point, needed: Set<Value>, next: CertainOperation): number[] {
     const useful: number[] = [];
@@ -211,7 +234,7 @@ class Search {
       if (!this.#strands(point, alike.sets, -1) && !useful.includes(id)) useful.push(id);
       return NONE;
     };
-    // A set is iterated in order of insertion, also over what is added meanwhile.
+    // Iterating over a Set also visits the values that are added during the iteration.
     for (const value of needed) {
       for (const id of this.#settersOf.get(value) ?? []) {
         const before = consider(id);
@@ -224,7 +247,10 @@ class Search {
     return useful;
   }
 
-  /** Whether a way out may be needed now: the last case of what `#usefulPossible` argues. */
+  /**
+   * Returns whether the current value may have to be overwritten now so that a compare-and-set can be
+   * refused. This is the last case in the proof on `#usefulPossible`.
+   */
   #mayHaveToLeave({ position, state, done }: Point, next: CertainOperation): boolean {
     if (next.kind === 'refused') return true;
     const { certain, open } = this.#history;
@@ -240,8 +266,9 @@ class Search {
   }
 
   /**
-   * What can change the state, whatever to. Of those that lead to a value that can no longer matter one is
-   * as good as another, and one that is possible only now is the best to spend.
+   * Returns the classes of unknown-outcome operations that can overwrite the current value with any other.
+   * Classes whose value can no longer matter are interchangeable, so only one of them is returned. A swap is
+   * preferred to a write, because the swap can only be used now.
    */
   #waysOut(point: Point, next: CertainOperation): number[] {
     const ways: number[] = [];
@@ -267,7 +294,10 @@ class Search {
     return called !== undefined && called < next.returned;
   }
 
-  /** Whether leaving the present state strands an operation that needs it: it will not come again. */
+  /**
+   * Returns whether overwriting the current value would make a remaining read or swap impossible, because
+   * that operation needs the value and nothing sets it again.
+   */
   #strands({ position, state, done }: Point, sets: Value, mover: number): boolean {
     const { setOnce, users } = this.#history;
     if (sets === state || !setOnce.has(state)) return false;
@@ -281,17 +311,19 @@ class Search {
   }
 }
 
-/** Takes effect in this state without changing it. */
+/** Returns whether the operation can take effect at this register value and leaves it unchanged. */
 function fits({ kind, needs }: CertainOperation, state: Value): boolean {
   return (kind === 'read' && needs === state) || (kind === 'refused' && needs !== state);
 }
 
-/** Takes effect in this state and sets another. */
+/** Returns whether the operation can take effect at this register value and sets a new one. */
 function canChange({ kind, needs }: CertainOperation, state: Value): boolean {
   return kind === 'write' || (kind === 'swap' && needs === state);
 }
 
-/** Both ascending, with repetitions. */
+/**
+ * Returns whether the multiset `all` contains the multiset `some`. Both must be sorted in ascending order.
+ */
 function includesAll(all: readonly number[], some: readonly number[]): boolean {
   if (some.length > all.length) return false;
   let at = 0;

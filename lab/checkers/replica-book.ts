@@ -8,37 +8,53 @@ import { isBefore, LogTerms } from './log-terms.ts';
 import { cuts, type PendingWrite, replay, replayBoth } from './pending-write.ts';
 
 /**
- * What one disk was given to write and what of it is durable, kept by us from what its replica was seen to
- * do. It is the second entry of double-entry bookkeeping: nothing is taken from the replica's own account of
- * itself.
+ * The shadow state of one replica: the lab's own record of the writes issued to the replica's storage, and of
+ * which ones are durable. It is built from observed writes and acknowledgements, never from the core's
+ * internal state, so that checkers can use it as an independent reference.
  */
 export class ReplicaBook {
-  /** Where it runs: the replica's id, but for the double of a replica. */
+  /**
+   * The machine on which the replica runs. It equals the replica's id, except for a duplicate replica started
+   * from a copied disk.
+   */
   readonly machine: NodeId;
   readonly identity: StorageIdentity;
-  /** The log with every write issued so far. */
+  /** The log after all writes issued so far, including the pending ones. */
   issued: LogTerms;
-  /** The log as the last persisted write left it; of a damaged one, the part before what is missing. */
+  /**
+   * The log after the last durable write. For a damaged log, only the entries before the first missing one.
+   */
   persisted: LogTerms;
-  /** With what is missing, and with what stands after it. The very same as `persisted` of a log that is whole. */
+  /**
+   * The log that the replica acknowledged, including any missing entries and those after them. The same
+   * object as `persisted` while the log is intact.
+   */
   promised: LogTerms;
   /**
-   * The log that was promised when damage was found, until as much is held again, by (term, index): up to there it
-   * is what votes are given by (docs/decisions/0010), so it counts as held.
+   * The log that the replica had acknowledged when damage was detected. Reset to null once the durable log is
+   * at least as up to date, by (term, index). Until then the replica votes as if it still held this log
+   * (docs/decisions/0010), so its entries count as held.
    */
   lost: LogTerms | null = null;
   /**
-   * The floor on the disk, while the snapshot that it stood on is lost: the log begins there again as soon as a newer one is
-   * stored, though that one's own floor may not be written yet.
+   * The floor (compaction point) that is still recorded on disk while the snapshot behind it is lost. As soon
+   * as a newer snapshot is stored, the log begins at this floor again, even if the newer snapshot's floor has
+   * not been written yet.
    */
   lostFloor: LogPosition | null = null;
-  /** What was ever durable here and cut off again, which a disk that loses the cut shows once more. */
+  /**
+   * Earlier durable versions of the log, from before each truncation. They can reappear if damage destroys
+   * the truncating write.
+   */
   former: LogTerms[] = [];
   persistedHardState: HardState;
-  /** The vote of each term that was ever durable here. */
+  /** The vote in each term that was ever durable on this disk. */
   readonly persistedVotes = new Map<Term, MemberId | null>();
   readonly pending: PendingWrite[] = [];
-  /** The last entry of the latest snapshot that is durable here; (0, 0) when none was seen to be stored. */
+  /**
+   * The last entry covered by the latest durable snapshot, or (0, 0) if no snapshot was observed being
+   * stored.
+   */
   snapshot: { readonly index: Index; readonly term: Term } = { index: 0, term: 0 };
 
   constructor(machine: NodeId, identity: StorageIdentity, recovered: RecoveredLog) {
@@ -52,14 +68,15 @@ export class ReplicaBook {
   }
 
   /**
-   * The last index that a crash at this moment cannot take away: of the log, or of a snapshot that was stored
-   * and whose floor is still on its way to the disk.
+   * The highest index that would survive a crash now. It comes from the log, or from a stored snapshot whose
+   * floor (compaction point) has not been written yet.
    */
   get durableEnd(): Index {
     let end = this.persisted.lastIndex;
     for (const { cutFrom, floor } of this.pending) {
       if (cutFrom !== null && cutFrom <= end) end = cutFrom - 1;
-      // A floor that replaces the log takes away what stands above it; what it covers is in a snapshot.
+      // A floor that conflicts with the log discards the entries above it. The entries up to it are in a
+      // snapshot.
       if (floor !== null && floor.index < end && !this.persisted.mayHold(floor.index, floor.term)) {
         end = floor.index;
       }
@@ -67,22 +84,29 @@ export class ReplicaBook {
     return Math.max(end, this.snapshot.index);
   }
 
-  /** The term of what is durable at an index; null when nothing is, or what is there lies within a snapshot. */
+  /**
+   * Returns the term of the durable entry at `index`, or null if there is none or it has been compacted into
+   * a snapshot.
+   */
   durableTermAt(index: Index): Term | null {
     if (index === this.snapshot.index) return this.snapshot.term;
     return index <= this.durableEnd ? this.persisted.termAt(index) : null;
   }
 
-  /** Whether a crash at this moment leaves this entry here. A snapshot stands for what it covers. */
+  /**
+   * Returns whether the replica would still hold this entry after a crash now. An entry covered by a snapshot
+   * counts as held.
+   */
   holds(index: Index, term: Term): boolean {
     if (index < Math.max(this.snapshot.index, this.persisted.floorIndex)) return true;
     if (this.durableTermAt(index) === term || this.lost?.mayHold(index, term) === true) return true;
     return index <= this.durableEnd && this.persisted.mayHold(index, term);
   }
 
-  /** The page after this one, of the same disk. */
+  /** Carries the history of this disk over to `next`, the shadow state for the reopened storage. */
   continueIn(next: ReplicaBook, { damage, floor }: Pick<RecoveredLog, 'damage' | 'floor'>): void {
-    // A log that begins before its floor lost the snapshot that the floor stood on, and all that came after.
+    // A log that begins before its previous compaction point has lost the snapshot for that point, and all
+    // later entries.
     const isLost = floor.index < this.promised.floorIndex;
     next.snapshot = isLost ? { index: floor.index, term: floor.term } : this.snapshot;
     if (isLost) next.lostFloor = { index: this.promised.floorIndex, term: this.promised.floorTerm };
@@ -103,7 +127,7 @@ export class ReplicaBook {
     next.#noteHeld();
   }
 
-  /** Peers gave back what was missing, up to this entry. */
+  /** Records that peers have repaired the missing entries up to and including `through`. */
   repaired(through: Index): void {
     this.promised.cut(through + 1);
     this.persisted = this.promised;
@@ -119,7 +143,7 @@ export class ReplicaBook {
     replay(pending, this.issued);
   }
 
-  /** Storages acknowledge in order, so this covers every earlier write too. */
+  /** Marks a write as durable. Storages acknowledge writes in order, so all earlier writes are marked too. */
   persist(writeId: RequestId): void {
     let next = this.pending[0];
     while (next && next.writeId.boot === writeId.boot && next.writeId.sequence <= writeId.sequence) {
@@ -134,7 +158,11 @@ export class ReplicaBook {
     this.#noteHeld();
   }
 
-  /** What a crash may leave: the log as of the last acknowledged write, or with some first few of those under way; as it begins there. */
+  /**
+   * Yields each log that a crash could leave: the log after the last acknowledged write, and after each
+   * prefix of the pending writes. If `floor` is the lost compaction point, each log is also yielded compacted
+   * to that point.
+   */
   *possible(floor: { readonly index: Index }): Generator<PossibleLog> {
     const again = this.lostFloor?.index === floor.index ? this.lostFloor : null;
     const persisted = this.persisted.copy();
@@ -162,8 +190,9 @@ export class ReplicaBook {
   }
 
   /**
-   * What was promised when damage was found, up to this entry of it; null when it was none of that. Where a leader's log
-   * takes the place of what is lost, from the beginning on, the floor on the disk still tells how far it went.
+   * Returns the log that was acknowledged when damage was detected, truncated after `end`. Returns null if
+   * `end` is not an entry of that log. While a leader's entries replace a lost snapshot from the beginning,
+   * the compaction point on disk still shows how far the lost part reached.
    */
   lostUpTo(end: LogPosition | null): LogTerms | null {
     if (end === null || this.lost === null || this.lost.termAt(end.index) !== end.term) return null;
@@ -181,7 +210,10 @@ export class ReplicaBook {
     return this.lostUpTo(end) ?? this.promised;
   }
 
-  /** Whatever a write under way cuts off may have been cut off on the disk. */
+  /**
+   * Returns the log as it was before each pending write that truncates it. Any of those truncations may have
+   * reached the disk.
+   */
   #cutByPending(): LogTerms[] {
     const log = this.promised.copy();
     return this.pending.flatMap((write) => {
@@ -192,15 +224,23 @@ export class ReplicaBook {
   }
 }
 
-/** What a disk may hold after a crash; each is so until the next one is asked for. */
+/**
+ * One log that a disk may hold after a crash. The generator mutates it, so it is valid only until the next
+ * one is requested.
+ */
 interface PossibleLog {
-  /** Up to the first thing that is missing. */
+  /** The entries before the first missing one. */
   readonly persisted: LogTerms;
-  /** All of it: the very same of a log that is whole. */
+  /**
+   * All acknowledged entries, including missing ones. The same object as `persisted` if the log is intact.
+   */
   readonly promised: LogTerms;
 }
 
-/** The same where the log begins after this entry again, as a newer snapshot is stored. */
+/**
+ * Returns a copy of a possible log that is compacted up to this entry, as it is again once a newer snapshot
+ * has been stored.
+ */
 function afterFloor({ index, term }: LogPosition, possible: PossibleLog): PossibleLog {
   const persisted = possible.persisted.copy();
   const isWhole = possible.promised === possible.persisted;
@@ -209,28 +249,38 @@ function afterFloor({ index, term }: LogPosition, possible: PossibleLog): Possib
   return { persisted, promised };
 }
 
-/** Of one that does not, nothing can show in the other any more. */
+/**
+ * Returns whether the first log extends past the floor (compaction point) of the second. If it does not, none
+ * of its entries can reappear in the second.
+ */
 function reachesPastFloor({ lastIndex }: LogTerms, { floorIndex }: LogTerms): boolean {
   return lastIndex > floorIndex;
 }
 
 /**
- * The books of all disks there ever were. A reopened storage begins a new page from what it holds; an
- * emptied disk begins another book, for it makes another server, and the old one tells for ever what that
- * server had promised when it was lost. A disk that was set back begins a page that knows nothing of what was
- * lost: neither a snapshot nor a vote of later is there any more.
+ * The shadow states (the lab's records of issued and durable writes) of all disks in a run. A reopened
+ * storage gets a new shadow state, based on what it recovered and on the previous one. A wiped disk belongs
+ * to a new server and starts from scratch, while the old shadow state permanently records what the old server
+ * had acknowledged. A rolled-back disk also starts from scratch, so its later snapshots and votes are not
+ * carried over.
  */
 export class ReplicaBooks {
   readonly #present = new Map<NodeId, ReplicaBook>();
-  /** More than one where a copied directory runs elsewhere under the same name. */
+  /**
+   * The shadow states by incarnation. An incarnation has several if a copy of its data directory runs on
+   * another machine under the same id.
+   */
   readonly #ofIncarnations = new Map<Incarnation, readonly ReplicaBook[]>();
 
-  /** Of what runs, or ran last, on this machine. */
+  /** Returns the shadow state of the replica that runs, or last ran, on this machine. */
   of(machine: NodeId): ReplicaBook | null {
     return this.#present.get(machine) ?? null;
   }
 
-  /** The books of exactly this member: one, or more where its disk was copied; none before it opened. */
+  /**
+   * Returns the shadow states of this member identity: normally one, several if its disk was copied, and none
+   * before it first opens its storage.
+   */
   ofMember({ id, incarnation }: MemberId): readonly ReplicaBook[] {
     const books = this.#ofIncarnations.get(incarnation) ?? [];
     return books.filter(({ identity }) => identity.id === id);
@@ -255,7 +305,7 @@ export class ReplicaBooks {
         if (event.kind === 'log-repaired') this.#present.get(replica)?.repaired(event.to);
         break;
       }
-      // Of a process that died before it could say that it had stored it.
+      // A restore also reveals a snapshot whose process crashed before it could report having stored it.
       case 'restored':
       case 'snapshot-stored': {
         const book = this.#present.get(replica);

@@ -3,23 +3,24 @@ import type { Index } from '../../src/raft/log/entry.ts';
 import { appliedCommand } from './applied-command.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
-/** What a running state machine says of itself. */
+/** The digests that a running state machine reports about its state. */
 export interface StateDigest {
-  /** Of the last command that its state has. */
+  /** The index of the last command reflected in the state. */
   readonly appliedIndex: Index;
-  /** Chained over all that was ever done to it. */
+  /** A hash chained over every command that was ever applied. */
   readonly digest: number;
-  /** Of what it holds, made from that alone. */
+  /** A hash computed from the current content alone. */
   readonly content: number;
 }
 
 /**
- * After each command, and when it was restored from a snapshot, the state machine's digests are held against
- * the first ones seen at that index. The one is chained, so a difference, once there, is there at every later
- * index too; but it travels in the snapshot. The other tells what really came with it. A restored state has
- * the last command that anybody applied up to the snapshot's index.
+ * Checks that replicas have equal states at equal indexes. After each command and each restore from a
+ * snapshot, the state machine's two digests are compared with the first ones observed at that index. The
+ * chained digest keeps any divergence visible at all later indexes, but it is itself stored in the snapshot,
+ * so the content digest is needed to verify the data that was actually restored. A restored state must
+ * include the last command that any replica applied up to the snapshot's index.
  *
- * Does not check: state that the digests leave out, and effects a state machine has outside itself.
+ * Does not check: state that the digests do not cover, or side effects of the state machine.
  */
 export class ReplicaEquality implements Checker {
   readonly name = 'replica-equality';
@@ -28,7 +29,10 @@ export class ReplicaEquality implements Checker {
   readonly #digestOf: (replica: NodeId) => StateDigest | null;
   readonly #digests = new Map<Index, StateDigest & { readonly firstBy: NodeId }>();
 
-  /** @param digestOf - of the replica's present state machine; null when it runs none. */
+  /**
+   * @param digestOf - Returns the digests of the replica's current state machine, or null if the replica is
+   *   not running one.
+   */
   constructor(digestOf: (replica: NodeId) => StateDigest | null) {
     this.#digestOf = digestOf;
   }
@@ -51,13 +55,16 @@ export class ReplicaEquality implements Checker {
     return null;
   }
 
-  /** A state as of another moment may well be one that somebody had there. */
+  /**
+   * Checks that a restored state corresponds to the snapshot's index. Comparing digests is not enough,
+   * because a state from a different index can match what other replicas had at that index.
+   */
   #missed(replica: NodeId, { appliedIndex }: StateDigest, restoredIndex: Index): string | null {
     const restored = `${replica} was restored from a snapshot at entry ${restoredIndex}`;
-    if (appliedIndex > restoredIndex) return `${restored} and has the state after entry ${appliedIndex}`;
+    if (appliedIndex > restoredIndex) return `${restored} but has the state after entry ${appliedIndex}`;
     for (let index = restoredIndex; index > appliedIndex; index -= 1) {
       const known = this.#digests.get(index);
-      if (known) return `${restored} and has not what ${known.firstBy} applied as entry ${index}`;
+      if (known) return `${restored} but lacks the command that ${known.firstBy} applied as entry ${index}`;
     }
     return null;
   }

@@ -3,28 +3,32 @@ import { outages } from '../workload/availability.ts';
 import type { Operation } from '../workload/history.ts';
 import type { Violation } from './checker.ts';
 
-/** What a run has to show for itself, once clients have stopped. */
+/** The data from a finished run that is needed to check whether leadership settled. */
 export interface SettlingEvidence {
-  /** Every moment at which a fault struck or ended; any order. */
+  /** The times at which a fault was injected or healed, in any order. */
   readonly changedAtMs: readonly number[];
-  /** Every leadership, by its beginning. */
+  /** Every election won during the run, with its time. */
   readonly leaderships: readonly { readonly atMs: number; readonly replica: NodeId; readonly term: number }[];
   readonly operations: readonly Operation[];
-  /** When the last fault was taken away, or clients stopped. */
+  /** The end of the checked period: when the last fault was healed or the clients stopped. */
   readonly untilMs: number;
 }
 
 export interface SettlingBounds {
   readonly withinMs: number;
-  /** The longest election timeout: whoever serves nobody for longer is being replaced. */
+  /**
+   * The longest acceptable outage. It is set to the maximum election timeout, because a leader that serves no
+   * client for longer is being replaced.
+   */
   readonly unservedAtMostMs: number;
 }
 
 /**
- * Whatever a fault leaves of the network, as long as somebody sees a quorum one leader has to emerge, stay and
- * serve while the fault lasts: it is judged from a while after each change of the faults until the next one. That
- * is what a bridge, a ring or a one-way link put to the test, where a replica that cannot hear the leader deposes
- * it through one that can (ZOO V10, V11). A stretch shorter than the while is not judged.
+ * Checks that leadership settles during faults. Whatever a fault does to the network, as long as one replica
+ * can reach a quorum, one leader must emerge, remain leader and serve clients while the fault lasts. Each
+ * period from `withinMs` after a change in the faults until the next change is checked; changes that are
+ * closer together are skipped. Bridge, ring and one-way partitions test this property, because a replica that
+ * cannot reach the leader may depose it through one that can (ZOO V10, V11).
  */
 export function findUnsettled(evidence: SettlingEvidence, bounds: SettlingBounds): Violation | null {
   const { leaderships, operations, untilMs } = evidence;
@@ -36,10 +40,10 @@ export function findUnsettled(evidence: SettlingEvidence, bounds: SettlingBounds
     const toMs = changes[position + 1] ?? untilMs;
     if (fromMs >= toMs) continue;
     const late = leaderships.find((one) => one.atMs > fromMs && one.atMs < toMs);
-    const since = `${ms(atMs)} ms, when a fault last struck or ended`;
+    const since = `${ms(atMs)} ms, when a fault last started or ended`;
     if (late !== undefined) {
       const sentence =
-        `${late.replica} began to lead term ${late.term} at ${ms(late.atMs)} ms, ` +
+        `${late.replica} became leader in term ${late.term} at ${ms(late.atMs)} ms, ` +
         `later than ${withinMs} ms after ${since}: leadership did not settle`;
       return { checker: settling, sentence, atMs: late.atMs, withinMs };
     }

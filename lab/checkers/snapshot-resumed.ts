@@ -1,13 +1,13 @@
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
 /**
- * At least once a leader found a part of its snapshot where an earlier leader's transfer had stopped, and went on
- * from there. It does not check what the snapshot holds: others do.
+ * Checks that at least once during the run a leader resumed a snapshot transfer at the offset where an
+ * earlier leader's transfer had stopped. Other checkers verify the content of the snapshot.
  */
 export class SnapshotResumed implements Checker {
   readonly name = 'snapshot-resumed';
   readonly property =
-    'A transfer of a snapshot that lost its leader goes on where it stopped (dissertation 5).';
+    'A snapshot transfer that is interrupted by a leader change resumes where it stopped (dissertation 5).';
   #begun = 0;
   #resumed = false;
 
@@ -22,7 +22,7 @@ export class SnapshotResumed implements Checker {
 
   finish(atMs: number): Violation | null {
     if (this.#resumed) return null;
-    const sentence = `no transfer of a snapshot was ever resumed; ${this.#begun} were begun at their beginning`;
+    const sentence = `no snapshot transfer was ever resumed; ${this.#begun} started from the beginning`;
     return { checker: this.name, sentence, atMs };
   }
 }

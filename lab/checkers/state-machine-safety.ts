@@ -11,12 +11,12 @@ interface AppliedEntry {
 }
 
 /**
- * What was applied at an index is the same everywhere and for ever, also after a restart; and each state
- * machine gets its entries one after another, without a gap and none twice. A state machine lives until
- * its process dies or its node stops; a reopened storage keeps it. Only a snapshot takes it forward at one
- * leap, and never back.
+ * Checks that all replicas apply the same entry at each index, even after restarts, and that each state
+ * machine receives its entries in order, without gaps or repeats. A state machine lives until its process
+ * dies or its node stops; reopening the storage does not reset it. Only restoring a snapshot may skip
+ * entries, and it must never move the state machine backwards.
  *
- * Does not check: what the state machine made of the entries, and of snapshots (replica-equality).
+ * Does not check: the state that results from the entries and snapshots (replica-equality does).
  */
 export class StateMachineSafety implements Checker {
   readonly name = 'state-machine-safety';
@@ -24,7 +24,10 @@ export class StateMachineSafety implements Checker {
     'No two replicas apply different entries at one index, and each applies them in order (paper 5.4.3).';
   readonly watches = ['opened', 'applied', 'restored', 'stopped'] as const;
   readonly #applied: AppliedEntry[] = [];
-  /** The last index each running state machine applied; absent before it began. */
+  /**
+   * The last index that each running state machine applied. A replica has no entry until it opens its
+   * storage.
+   */
   readonly #last = new Map<NodeId, Index>();
 
   observe(world: WorldObservation): Violation | null {
@@ -62,18 +65,18 @@ export class StateMachineSafety implements Checker {
     const last = this.#last.get(replica) ?? 0;
     this.#last.set(replica, index);
     if (index >= last) return null;
-    return `${replica} was restored from a snapshot at entry ${index}, though its state machine had entry ${last}`;
+    return `${replica} was restored from a snapshot at entry ${index}, although its state machine had already applied entry ${last}`;
   }
 
   #apply(replica: NodeId, entry: Entry, atMs: number): string | null {
     const { index, term } = entry;
     const last = this.#last.get(replica);
-    // An apply that was under way when its node stopped may still end; no order is kept then.
+    // An apply that was in progress when its node stopped may still finish. Its order is not checked.
     if (last !== undefined) {
       this.#last.set(replica, index);
       if (index !== last + 1) {
         const how = index <= last ? 'again' : 'too early';
-        return `${replica} applied entry ${index} ${how}: the last one its state machine had was ${last}`;
+        return `${replica} applied entry ${index} ${how}: the last entry applied to its state machine was ${last}`;
       }
     }
     const digest = entryDigest(entry);
@@ -84,7 +87,7 @@ export class StateMachineSafety implements Checker {
     }
     if (known.term === term && known.digest === digest) return null;
     const difference =
-      known.term === term ? `another entry of the same term ${term}` : `the one of term ${known.term}`;
+      known.term === term ? `another entry of the same term ${term}` : `an entry of term ${known.term}`;
     return `${replica} applied entry ${index} of term ${term}, but ${known.firstBy} applied ${difference} at ${known.atMs} ms`;
   }
 }

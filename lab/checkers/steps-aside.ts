@@ -4,29 +4,36 @@ import type { Checker, Violation, WorldObservation } from './checker.ts';
 
 interface Strike {
   readonly on: readonly NodeId[];
-  /** Some replica of them stepped aside since. */
+  /** True once one of these replicas has reported that its disk is nearly full. */
   noticed: boolean;
 }
 
 /**
- * Where a fault fills disks, replicas notice it before a write fails: they say so, take next to nothing from then on, and
- * take part again when there is room. Not every one has to: where too many have no room nothing more is proposed, and
- * whoever then writes nothing asks nothing. It does not check that a leader hands over: `unavailable-at-most` tells.
+ * Checks that replicas detect a nearly full disk before a write fails. Such a replica must report the
+ * condition, accept almost no further entries, and resume once space is free. One affected replica per fault
+ * is enough: if too many replicas are short of space, nothing more is proposed, and a replica that does not
+ * write does not check its free space.
+ *
+ * Does not check: that a leader transfers leadership (`unavailable-at-most` covers that).
  */
 export class StepsAside implements Checker {
   readonly name = 'steps-aside';
-  readonly property = 'Replicas whose disks run full step aside before a write fails, and come back.';
+  readonly property =
+    'A replica whose disk fills up stops accepting entries before a write fails, and resumes when space is free.';
   readonly #strikes: Strike[] = [];
-  /** Those aside, with the bytes of entries that each has written since. */
+  /**
+   * The replicas that currently report a nearly full disk, with the bytes of entries that each has written
+   * since it began to report that.
+   */
   readonly #aside = new Map<NodeId, number>();
   readonly #asideBytesMax: number;
 
-  /** @param reserveBytes - what is kept in reserve on each disk. */
+  /** @param reserveBytes - The free space that each storage keeps in reserve on its disk. */
   constructor(reserveBytes: number) {
     this.#asideBytesMax = reserveBytes / 4;
   }
 
-  /** Their disks have little room from now on. */
+  /** Records that a fault has just left the disks of these replicas with little free space. */
   onStrike(on: readonly NodeId[]): void {
     this.#strikes.push({ on, noticed: false });
   }
@@ -36,7 +43,7 @@ export class StepsAside implements Checker {
     if (seen.kind !== 'replica' || !this.#strikes.some(({ on }) => on.includes(replica))) return null;
     const { observation } = seen;
     if (observation.kind === 'write-failed') {
-      const sentence = `a write of ${replica} failed, though its disk had room for what it still had to write`;
+      const sentence = `a write of ${replica} failed, although its disk had enough space for its remaining writes`;
       return { checker: this.name, sentence, atMs };
     }
     const written = this.#aside.get(replica);
@@ -44,7 +51,7 @@ export class StepsAside implements Checker {
       const bytes = observation.write.entries.reduce((sum, entry) => sum + entryBytes(entry), written);
       this.#aside.set(replica, bytes);
       if (bytes <= this.#asideBytesMax) return null;
-      const sentence = `${replica} wrote ${bytes} bytes of entries since it said that its disk is nearly full`;
+      const sentence = `${replica} wrote ${bytes} bytes of entries after it reported that its disk is nearly full`;
       return { checker: this.name, sentence, atMs };
     }
     if (observation.kind === 'step') this.#onStep(replica, observation.state.stall.diskNearlyFull);
@@ -57,8 +64,8 @@ export class StepsAside implements Checker {
     if (aside === undefined && unnoticed === undefined) return null;
     const sentence =
       aside === undefined
-        ? `the disk of ${unnoticed?.on.join(', ')} was filled, and nobody stepped aside`
-        : `${aside} stepped aside, and never came back`;
+        ? `the disk of ${unnoticed?.on.join(', ')} was filled, but no replica stopped accepting entries`
+        : `${aside} stopped accepting entries because its disk was nearly full, and never resumed`;
     return { checker: this.name, sentence, atMs };
   }
 

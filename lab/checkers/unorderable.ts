@@ -3,26 +3,35 @@ import type { Operation } from '../workload/history.ts';
 import { registerHistory } from './register-history.ts';
 import { searchRegister } from './register-search.ts';
 
-/** Operations on one key that have no order, though without any one of them the rest has. */
+/**
+ * A minimal set of operations on one key that cannot be linearized. Without any one of them, the rest can be.
+ */
 export interface Unorderable {
   readonly key: string;
-  /** In order of their calls. */
+  /** The contradictory operations, in the order in which they were called. */
   readonly operations: readonly Operation[];
   readonly sentence: string;
 }
 
-/** A search with few outcomes to honour is short, or leads nowhere. */
+/**
+ * The step limit for each search while shrinking. It can be low, because a search with few results to satisfy
+ * either ends quickly or is not worth finishing.
+ */
 const SEARCH_STEPS_MAX = 20_000;
-/** Bounds the time; a contradiction that is not the smallest is one too. */
+/**
+ * Limits the number of searches, and so the time spent shrinking. A contradiction that is not minimal is
+ * still valid.
+ */
 const SEARCHES_MAX = 200;
 
 /**
- * The smallest part of a history of one key that still has no order: first the shortest beginning, then
- * the shortest end of that, then as many outcomes as possible relaxed. All of it only allows more orders,
- * so what remains is truly contradictory in the whole history; and since it does, one pass over ever
- * smaller parts finds a core of which no member can be spared.
+ * Shrinks a non-linearizable history of one key to a minimal contradiction. It finds the shortest
+ * non-linearizable prefix, then the shortest suffix of that prefix, and then ignores the results of as many
+ * operations as possible. Each step only allows more orders, so the remainder is also a contradiction in the
+ * full history. For the same reason, one pass with decreasing chunk sizes finds a set from which no operation
+ * can be removed.
  *
- * @param operations - of one key, known to have no order.
+ * @param operations - The operations on one key, known not to be linearizable.
  */
 export function smallestUnorderable(operations: readonly Operation[]): Unorderable {
   const acknowledged = inOrderOfReturns(operations);
@@ -34,7 +43,8 @@ export function smallestUnorderable(operations: readonly Operation[]): Unorderab
     else low = middle + 1;
   }
   const beginning = acknowledged.slice(0, high + 1);
-  // It is nearly always between the last few operations and those of the value the last one is about.
+  // The contradiction is almost always among the last few operations and those that involve the value that
+  // the last one needs.
   for (let size = 4; size < beginning.length; size *= 4) {
     const near = nearTheEnd(beginning, { size, aboutLast: 1 });
     const found = smallestWithin(operations, beginning, near);
@@ -48,9 +58,9 @@ export function smallestUnorderable(operations: readonly Operation[]): Unorderab
 }
 
 /**
- * Looks for a contradiction only between operations close to each other and those of the values they are
- * about, which takes time in proportion to the history: for one that is too hard to decide as a whole.
- * Finding none proves nothing.
+ * Searches for a contradiction only among nearby operations and those that involve the same values. This
+ * takes time proportional to the length of the history, so it suits histories that are too hard to decide in
+ * full. A null result does not prove that the history is linearizable.
  */
 export function localUnorderable(operations: readonly Operation[]): Unorderable | null {
   const acknowledged = inOrderOfReturns(operations);
@@ -65,7 +75,10 @@ export function localUnorderable(operations: readonly Operation[]): Unorderable 
 
 const WINDOW = 32;
 
-/** The last `size` of them, and those that mention what the very last `aboutLast` need. */
+/**
+ * Returns the last `size` operations, plus the earlier ones that involve a value needed by the last
+ * `aboutLast` operations.
+ */
 function nearTheEnd(
   beginning: readonly Operation[],
   { size, aboutLast }: { size: number; aboutLast: number },
@@ -76,7 +89,10 @@ function nearTheEnd(
   return beginning.filter((operation, at) => at >= from || mentionsAny(operation, values));
 }
 
-/** The smallest contradiction among `within`, a part of `beginning`; null when none is found there. */
+/**
+ * Returns a minimal contradiction among the operations in `within`, a subset of `prefix`, or null if none is
+ * found.
+ */
 function smallestWithin(
   operations: readonly Operation[],
   beginning: readonly Operation[],
@@ -139,20 +155,22 @@ function sentenceOf(key: string, core: readonly Operation[], all: readonly Opera
   const [only] = shown;
   const claim =
     core.length === 1
-      ? `on ${key}, this cannot have happened in any order: ${only}`
+      ? `on ${key}, this operation is impossible in any order: ${only}`
       : `on ${key}, these operations cannot be put in one order: ${shown.join('; ')}`;
   const origins = originsOf(core, all);
   return origins.length === 0 ? claim : `${claim} (${origins.join('; ')})`;
 }
 
-/** Where the values came from that the core speaks of but does not itself write. */
+/**
+ * Describes which operations wrote the values that the operations in `core` need but do not write themselves.
+ */
 function originsOf(core: readonly Operation[], all: readonly Operation[]): string[] {
   const origins: string[] = [];
   for (const value of new Set(core.map(valueNeeded))) {
     if (value === null) continue;
     const writers = all.filter(({ call }) => call.kind !== 'read' && call.value === value);
     if (writers.some((writer) => core.includes(writer))) continue;
-    if (writers.length === 0) origins.push(`nobody wrote ${value}`);
+    if (writers.length === 0) origins.push(`no client wrote ${value}`);
     else origins.push(`${value} came from: ${writers.map(describeOperation).join(' or ')}`);
   }
   return origins;

@@ -9,20 +9,22 @@ import { scramble } from './scramble.ts';
 import type { Subject } from './subject.ts';
 import { survives } from './survives.ts';
 
-/** What a state machine goes through by itself. */
+/** One test case for a state machine that runs standalone, without a cluster. */
 export interface Trial {
   readonly commands: readonly unknown[];
-  /** After so many commands a snapshot is taken. */
+  /** The number of commands after which a snapshot is taken. */
   readonly cut: number;
   readonly queries: readonly unknown[];
 }
 
 /**
- * The same commands, applied by one state machine after another without any cluster: plainly, at another time, after a restart
- * from a snapshot, with callers who change what they are given. They have to agree. It takes a fraction of a millisecond each, and most
- * of what can be wrong with a state machine shows here, where nothing else is in the way.
+ * Tests a state machine without a cluster. Several instances apply the same commands under different
+ * conditions: normally, at a different time, after a restore from a snapshot, and with callers that mutate
+ * the results. All instances must agree. Each run takes a fraction of a millisecond, and most state machine
+ * bugs show up here, isolated from any cluster behaviour.
  *
- * @throws FaultFound with the first thing that is wrong, in the order in which one explains the other.
+ * @throws FaultFound for the first bug found. The checks are ordered so that causes are reported before their
+ *   symptoms.
  */
 export async function tryAlone(subject: Subject, { commands, cut, queries }: Trial): Promise<void> {
   const encoded = commands.map((command) => encode(subject, command));
@@ -45,7 +47,7 @@ function encode(subject: Subject, command: unknown): Uint8Array {
   try {
     const bytes = subject.codec.encode(command);
     if (bytes.length <= COMMAND_BYTES_MAX) return bytes;
-    throw new Error(`it has ${bytes.length} bytes, and a replica takes up to ${COMMAND_BYTES_MAX}`);
+    throw new Error(`it is ${bytes.length} bytes long, but a replica accepts at most ${COMMAND_BYTES_MAX}`);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     fail('command-refused', `${printBriefly(command)} cannot be proposed: ${why}`);
@@ -61,7 +63,7 @@ async function live(subject: Subject, commands: readonly Uint8Array[]): Promise<
     const outcome = await applyOr(life, bytes, async (error) => {
       const field = await halfDone(subject, before, bytes);
       const half =
-        field === null ? '' : `, and had changed ${field} before it did: half of the command stays behind`;
+        field === null ? '' : ` after it had changed ${field}, which leaves the command partly applied`;
       fail('throws', `apply(${named(subject, bytes)}) threw ${String(error)}${half}`);
     });
     outcomes.push(outcome);
@@ -76,16 +78,22 @@ async function live(subject: Subject, commands: readonly Uint8Array[]): Promise<
   return { commands, outcomes, life, state: subject.stateOf(life.machine) };
 }
 
-/** An invariant that changes what it looks at makes a sound state machine look wrong. */
+/**
+ * Evaluates the invariant, and throws if doing so mutates the state machine. Such an invariant would make a
+ * correct state machine appear buggy.
+ */
 function onlyLooks(subject: Subject, { machine }: Life): string | null {
   const before = subject.stateOf(machine, printInOrder);
   const broken = subject.broken(machine);
   const field = changed(before, subject.stateOf(machine, printInOrder));
   if (field === null) return broken;
-  throw new TypeError(`invariant: it changes ${field} of the state machine, and may only look at it`);
+  throw new TypeError(`invariant: the function changes ${field} of the state machine, but must only read it`);
 }
 
-/** Timers go off at a moment of each replica's own. */
+/**
+ * Checks that timers set by `apply` do not change the state, because they fire at a different time on each
+ * replica.
+ */
 async function changesNothingLater(subject: Subject, { life, state }: Reference): Promise<void> {
   for (const { where, run } of life.timers) {
     await run();
@@ -93,7 +101,7 @@ async function changesNothingLater(subject: Subject, { life, state }: Reference)
     if (field === null) continue;
     fail(
       'waits',
-      `apply() sets a timer, at ${where}, which changes ${field} later: on each replica at another moment`,
+      `apply() sets a timer, at ${where}, which changes ${field} later, at a different time on each replica`,
     );
   }
 }
@@ -111,7 +119,10 @@ async function applyOr(
   }
 }
 
-/** What the command that came to nothing had changed already; null: nothing that can be seen. */
+/**
+ * Returns the field that a refused or throwing command changed before it failed, or null if no change is
+ * visible.
+ */
 async function halfDone(
   subject: Subject,
   before: readonly Uint8Array[],
@@ -127,23 +138,25 @@ async function halfDone(
 function tellOfHalf(subject: Subject, bytes: Uint8Array | undefined, what: string): never {
   fail(
     'half-done',
-    `apply(${named(subject, bytes)}) was refused and had changed ${what} already: check first, then change`,
+    `apply(${named(subject, bytes)}) was refused after it had already changed ${what}: validate the command before changing any state`,
   );
 }
 
-/** What was given must not change with later commands. */
+/** Checks that results returned by `apply` were not mutated by later commands. */
 function changesNoResult({ outcomes }: Reference): void {
   for (const { kind, text, given } of outcomes) {
     if (kind === 'result' && printGiven(given) !== text) {
       fail(
         'shared-result',
-        `apply() gave ${text}, which became ${printGiven(given)} as later commands were applied: it is a part of the state. Return a copy`,
+        `apply() returned ${text}, which changed to ${printGiven(given)} as later commands were applied, because it is part of the state. Return a copy`,
       );
     }
   }
 }
 
-/** Another state machine at another time. */
+/**
+ * Checks that a second instance, with a different clock and random seed, produces the same results and state.
+ */
 async function repeats(subject: Subject, reference: Reference): Promise<void> {
   const again = new Life(subject, 2);
   const differs = await firstDifference(subject, again, reference, 0);
@@ -152,7 +165,10 @@ async function repeats(subject: Subject, reference: Reference): Promise<void> {
   if (field !== null) tellOfTwo(reference.life, again, twoDifferIn(field));
 }
 
-/** The same where only queries show it. They change nothing, as is known by now. */
+/**
+ * Checks that two instances with different clocks and random seeds give the same query results, which covers
+ * private state. Earlier checks have established that queries do not change the state.
+ */
 async function answersAgain(
   subject: Subject,
   { commands }: Reference,
@@ -170,34 +186,41 @@ const twoDifferIn = (what: string): string =>
 function tellOfTwo(one: Life, other: Life, what: string): never {
   const use = one.used ?? other.used;
   if (use !== null) {
-    fail('time-or-chance', `${what}. apply() ${asks(use)}; let whoever proposes put that into the command`);
+    fail(
+      'time-or-chance',
+      `${what}. apply() ${asks(use)}; have the proposer put that value into the command`,
+    );
   }
   const { usedWhenMade: made } = one;
   const ofItsOwn =
-    made === null ? '' : `; or on ${made.what}, which whoever makes it asks for, at ${made.where}`;
-  const outside =
-    'something outside of the state machine that the first time changed, or chance that nobody can repeat';
+    made === null
+      ? ''
+      : `; or on ${made.what}, which is called when the state machine is created, at ${made.where}`;
+  const outside = 'external state that the first run changed, or on randomness that cannot be reproduced';
   fail('not-repeatable', `${what}. apply() depends on ${outside}${ofItsOwn}`);
 }
 
-const asks = ({ what, where }: Use): string => `asks for ${what}, at ${where}`;
+const asks = ({ what, where }: Use): string => `calls ${what}, at ${where}`;
 
 async function leavesOthersAlone(subject: Subject, { commands }: Reference): Promise<void> {
   const { outside } = subject;
   const life = new Life(subject, 3);
-  // A cache is full by now. What changes again is done again.
+  // The reference run has already filled any cache, so a change during this run is a repeated side effect.
   const before = outside.look();
-  // What else comes of it is told later.
+  // Ignore the outcomes here; later checks compare them.
   for (const bytes of commands) await life.attempt(bytes);
   const thing = changed(before, outside.look());
   if (thing === null) return;
   fail(
     'effect-outside',
-    `apply() changes \`${thing}\`, which is not the state machine’s own, and does so again when the same commands are applied again`,
+    `apply() changes \`${thing}\`, which is outside the state machine, and changes it again each time the same commands are applied`,
   );
 }
 
-/** A life without the commands that were refused is the same; and so is one without the first of them, which those after it may hide. */
+/**
+ * Checks that refused commands change nothing: an instance that skips them must behave identically. A second
+ * run skips only the first refused command, because later ones may mask its effect.
+ */
 async function refusesWholly(
   subject: Subject,
   reference: Reference,
@@ -231,7 +254,7 @@ async function answers(subject: Subject, reference: Reference, queries: readonly
     if (outcome.text !== expected?.text) {
       fail(
         'query-changes',
-        `apply(${named(subject, bytes)}) gave ${outcome.text} after queries, and ${expected?.text} without them`,
+        `apply(${named(subject, bytes)}) returned ${outcome.text} after queries, but ${expected?.text} without them`,
       );
     }
   }
@@ -239,20 +262,20 @@ async function answers(subject: Subject, reference: Reference, queries: readonly
   if (field !== null) {
     fail(
       'query-changes',
-      `query() changes ${field}. If that is only a cache, leave it out by the option \`state\``,
+      `query() changes ${field}. If that is only a cache, exclude it with the \`state\` option`,
     );
   }
   const answer = await otherAnswer(subject, [unasked, life], queries);
-  if (answer !== null) fail('query-changes', `${answer} is not the same where it was asked before`);
+  if (answer !== null) fail('query-changes', `${answer} depends on whether queries were made before`);
   const late = asked.find(({ kind, text, given }) => kind === 'result' && printGiven(given) !== text);
   if (late === undefined) return;
   fail(
     'shared-result',
-    `query() gave ${late.text}, which became ${printGiven(late.given)} as later commands were applied: it is a part of the state. Return a copy`,
+    `query() returned ${late.text}, which changed to ${printGiven(late.given)} as later commands were applied, because it is part of the state. Return a copy`,
   );
 }
 
-/** Callers do with what they are given whatever they like. */
+/** Checks that a caller can mutate the results of `apply` and `query` without affecting the state machine. */
 async function givesAway(subject: Subject, reference: Reference, queries: readonly unknown[]): Promise<void> {
   for (const call of queries.length === 0 ? ['apply()'] : ['apply()', 'query()']) {
     const life = new Life(subject, 1);
@@ -265,12 +288,12 @@ async function givesAway(subject: Subject, reference: Reference, queries: readon
       else for (const query of queries) scramble((await life.query(query)).given, undo);
     }
     isSame &&= changed(reference.state, subject.stateOf(life.machine)) === null;
-    // It may be a part of the whole program.
+    // Undo the mutations, because a result may be an object that the rest of the program shares.
     for (const again of undo.reverse()) again();
     if (isSame) continue;
     fail(
       'shared-result',
-      `a caller who changes what ${call} gave changes what that replica does from then on: the state machine still uses it. Return a copy`,
+      `mutating the result of ${call} changes the later behaviour of that replica, because the state machine still uses the returned object. Return a copy`,
     );
   }
 }

@@ -1,25 +1,31 @@
 import { CommandRefused } from '../../src/node/errors.ts';
 import { print, printGiven } from './print.ts';
 
-/** What a client asked, and what it heard. Milliseconds are those of the world. */
+/** One client call and its response. Times are simulated milliseconds. */
 export interface Call {
   readonly operation: number;
   readonly kind: 'command' | 'query';
   readonly value: unknown;
   readonly calledAtMs: number;
-  /** null: it still waits. */
+  /** The response, or null while the call is pending. */
   heard: Heard | null;
 }
 
 export interface Heard {
   readonly atMs: number;
-  /** `nothing`: it may have been applied or not. `refused`: for sure not. */
+  /**
+   * `answer`: the state machine responded. `nothing`: the outcome is unknown. `refused`: the command was
+   * definitely not applied.
+   */
   readonly kind: 'answer' | 'nothing' | 'refused';
-  /** Of an answer; equal for equal ones. */
+  /** The answer as canonical text, which is equal for equal answers. Empty for the other kinds. */
   readonly text: string;
 }
 
-/** A result, or a refusal by the state machine, which is an answer too. */
+/**
+ * Formats a state machine's answer as canonical text. The answer is either a result or a `CommandRefused`
+ * error.
+ */
 export function textOf(result: unknown): string {
   if (!(result instanceof CommandRefused)) return printGiven(result);
   const { message, details } = result;

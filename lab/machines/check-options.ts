@@ -10,7 +10,7 @@ interface Expected {
 
 const aFunction = { what: 'a function', isRight: (value: unknown) => typeof value === 'function' };
 const anArbitrary = {
-  what: 'an arbitrary of fast-check',
+  what: 'a fast-check arbitrary',
   isRight: (value: unknown) => typeof (value as { generate?: unknown } | null)?.generate === 'function',
 };
 const anObject = {
@@ -18,7 +18,7 @@ const anObject = {
   isRight: (value: unknown) => typeof value === 'object' && value !== null,
 };
 const wholeNumber = (least: number, most = Number.MAX_SAFE_INTEGER): Expected => ({
-  what: `a whole number from ${least}${most === Number.MAX_SAFE_INTEGER ? '' : ` to ${most}`}`,
+  what: `an integer from ${least}${most === Number.MAX_SAFE_INTEGER ? '' : ` to ${most}`}`,
   isRight: (value) => Number.isSafeInteger(value) && Number(value) >= least && Number(value) <= most,
 });
 
@@ -39,11 +39,15 @@ const options: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expect
     isRight: (value) =>
       Array.isArray(value) && value.every((one) => faultFamilies.some((family) => family === one)),
   },
-  scenario: { ...anObject, what: 'what parseScenario gives' },
-  replay: { what: 'a text', isRight: (value) => typeof value === 'string' },
+  scenario: { ...anObject, what: 'a scenario returned by parseScenario' },
+  replay: { what: 'a string', isRight: (value) => typeof value === 'string' },
 };
 
-/** @throws InvalidOptions with all that is wrong with them. */
+/**
+ * Validates the options of `underFaults`.
+ *
+ * @throws InvalidOptions listing every problem found.
+ */
 export function checkOptions(given: unknown): void {
   if (typeof given !== 'object' || given === null) {
     throw new InvalidOptions(['expected an object with at least `stateMachine` and `commands`']);
@@ -57,7 +61,7 @@ export function checkOptions(given: unknown): void {
   for (const name of values.keys()) {
     if (Object.hasOwn(options, name)) continue;
     const meant = didYouMean(name, Object.keys(options));
-    mistakes.push(`${name} is no option${meant === null ? '' : `; did you mean ${meant}?`}`);
+    mistakes.push(`${name} is not an option${meant === null ? '' : `; did you mean ${meant}?`}`);
   }
   if (mistakes.length > 0) throw new InvalidOptions(mistakes);
 }

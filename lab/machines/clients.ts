@@ -4,7 +4,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { SimulatedRandom } from '../world/simulated/random.ts';
 import { type Call, textOf } from './calls.ts';
 
-/** What a client does next. */
+/** One command or query for a client to send. */
 export interface Step {
   readonly kind: 'command' | 'query';
   readonly value: unknown;
@@ -14,22 +14,25 @@ export interface ClientsOptions {
   readonly clock: Clock;
   readonly random: SimulatedRandom;
   readonly machines: readonly NodeId[];
-  /** In this order, by whoever is free; once each. */
+  /** The steps to perform, in order. Each is taken once, by the next idle client. */
   readonly steps: readonly Step[];
-  /** They have something to do for so long. */
+  /** The period over which the clients spread the steps. */
   readonly durationMs: number;
-  /** null: nothing listens there. */
+  /** Sends a step to the replica on a machine. Returns null if no replica is running there. */
   readonly ask: (machine: NodeId, step: Step & { readonly operation: number }) => Promise<unknown> | null;
 }
 
 const CLIENTS = 4;
 const PAUSE_LEAST_MS = 60;
-/** So long a client looks for a replica that takes its command. */
+/** How long a client keeps trying to find a replica that accepts its call. */
 const PATIENCE_MS = 2_000;
 const ATTEMPT_MS = 1_000;
 const RETRY_MS = 20;
 
-/** Some clients, each with one call at a time. What is known not to have happened is tried elsewhere, and nothing else is. */
+/**
+ * A few simulated clients, each with one call in flight at a time. A command is retried on another replica
+ * only if it is known not to have been applied.
+ */
 export class Clients {
   readonly calls: Call[] = [];
   readonly #options: ClientsOptions;
@@ -45,12 +48,12 @@ export class Clients {
     for (let client = 0; client < CLIENTS; client += 1) void this.#work(client);
   }
 
-  /** They begin nothing more. */
+  /** Stops the clients from starting new calls. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** All have heard what they will ever hear. */
+  /** True when no client is running, so that every call has its final outcome. */
   get idle(): boolean {
     return this.#working === 0;
   }
@@ -73,7 +76,11 @@ export class Clients {
     this.#working -= 1;
   }
 
-  /** @returns the replica to ask next. */
+  /**
+   * Performs one call, with retries.
+   *
+   * @returns The position of the replica to try first for the next call.
+   */
   async #make(call: Call, first: number): Promise<number> {
     const { clock, machines, ask } = this.#options;
     let at = first;
@@ -87,14 +94,14 @@ export class Clients {
       if ('result' in outcome) return hear('answer', textOf(outcome.result));
       if (outcome.error instanceof CommandRefused) return hear('answer', textOf(outcome.error));
       at += 1;
-      // A query changes nothing, so it may be asked again whatever became of it.
+      // A query changes nothing, so it can be retried even if its outcome is unknown.
       if (call.kind === 'command' && !isKnown(outcome.error)) return hear('nothing');
       await this.#sleep(RETRY_MS);
     }
     return hear('refused');
   }
 
-  /** A connection to a machine that stands still tells nothing. */
+  /** Waits for a response with a timeout, because a connection to a paused machine never reports an error. */
   #within(answer: Promise<unknown>): Promise<{ result: unknown } | { error: unknown }> {
     return new Promise((resolve) => {
       const { clock } = this.#options;
@@ -114,7 +121,10 @@ export class Clients {
   }
 }
 
-/** Nobody was there to do anything. */
+/**
+ * The outcome of an attempt on a machine with no running replica: it failed and is known to have had no
+ * effect.
+ */
 const SILENCE = { error: { outcomeKnown: true } };
 
 const isKnown = (error: unknown): boolean =>

@@ -25,29 +25,35 @@ export interface ClusterTrial {
   readonly scenario: Scenario;
   readonly seed: number;
   readonly steps: readonly Step[];
-  /** Clients and faults end so long after they began, whatever the scenario says; null: they have all of its time. */
+  /**
+   * Stops the clients and faults this long after they start, overriding the scenario. Null uses the
+   * scenario's full duration.
+   */
   readonly endsAfterMs: number | null;
 }
 
-/** What there is of real time. */
+/** The real-time budget of a cluster trial. */
 export interface TrialTime {
-  /** Whether clients and faults may go on. What was tried until then is judged like any other run. */
+  /**
+   * Returns whether clients and faults may continue. If not, they stop early and the shortened run is checked
+   * as usual.
+   */
   readonly mayGoOn: () => boolean;
-  /** Without it the cluster is left as it is, and says nothing. */
+  /** Returns whether any time is left. If not, the trial is abandoned without a result. */
   readonly isLeft: () => boolean;
 }
 
 const ALL_TIME: TrialTime = { mayGoOn: () => true, isLeft: () => true };
 
-/** How a cluster fared. */
+/** The result of one cluster trial. */
 export interface ClusterOutcome {
   readonly fault: Fault | null;
-  /** As the log had them. */
+  /** The applied commands, in log order. */
   readonly commands: readonly unknown[];
   readonly injections: readonly Injection[];
-  /** What was tried, with the end that real time gave it. */
+  /** The trial that was run, with `endsAfterMs` set if the real-time budget ended it early. */
   readonly trial: ClusterTrial;
-  /** There was no time to finish it: it says nothing. */
+  /** True if the trial was abandoned for lack of time, so that it proves nothing. */
   readonly isCutShort: boolean;
 }
 
@@ -56,10 +62,13 @@ class TimeIsOver extends Error {}
 const SLICE_MS = 50;
 const FIRST_LEADER_WITHIN_MS = 30_000;
 const AGREES_WITHIN_MS = 30_000;
-/** However slow the machine is. */
+/** The minimum simulated time for which clients and faults run, however slow the host is. */
 const TRIED_LEAST_MS = 500;
 
-/** One cluster of the user's state machine, with its clients and faults, from the first leader until all replicas agree. */
+/**
+ * Runs the user's state machine in one simulated cluster with clients and faults, from the first election
+ * until all replicas converge.
+ */
 export async function tryCluster(
   subject: Subject,
   trial: ClusterTrial,
@@ -88,12 +97,15 @@ class ClusterRun {
   readonly #clients: Clients;
   readonly #timeline: Timeline;
   readonly #machines = new Map<NodeId, Handled>();
-  /** Calls of `apply` and `query` that gave a promise which has not settled. */
+  /** The calls to `apply` and `query` whose returned promise has not settled yet. */
   readonly #open = new Set<string>();
   readonly #time: TrialTime;
   endsAfterMs: number | null;
   #found: Fault | null = null;
-  /** What stopped a replica, and so was never applied. */
+  /**
+   * The command whose `apply` threw and stopped a replica, if any. It never appears among the applied
+   * commands.
+   */
   #fatal: readonly unknown[] = [];
 
   constructor(subject: Subject, { scenario, seed, steps, endsAfterMs }: ClusterTrial, time: TrialTime) {
@@ -138,7 +150,7 @@ class ClusterRun {
     });
   }
 
-  /** As the log had them; at its end the one that nobody got over. */
+  /** The applied commands in log order, followed by the command that stopped a replica, if any. */
   get commands(): readonly unknown[] {
     return [...this.#witness.commands, ...this.#fatal];
   }
@@ -166,14 +178,17 @@ class ClusterRun {
     if (!this.#agree()) {
       fail(
         'stopped',
-        `the replicas did not come to agree within ${AGREES_WITHIN_MS / 1000} s after the last fault`,
+        `the replicas did not converge within ${AGREES_WITHIN_MS / 1000} s after the last fault`,
       );
     }
     const state = await this.#witness.judge(this.#clients.calls);
     for (const { id } of members(this.#cluster.settled() ?? emptyConfiguration)) this.#checkState(id, state);
   }
 
-  /** Until the clients' time is over, and no fault waits any more; or real time is short. */
+  /**
+   * Runs the clients and faults until the scenario's duration has passed and no fault is pending, or until
+   * the real-time budget is used up.
+   */
   async #strike(): Promise<void> {
     const beganAt = this.#nowMs;
     if (this.endsAfterMs !== null) {
@@ -228,7 +243,10 @@ class ClusterRun {
     };
   }
 
-  /** Whatever else than a refusal it throws stops this replica. */
+  /**
+   * Calls `apply` and records a failure if it throws anything but `CommandRefused`, because such an error
+   * stops the replica.
+   */
   #survive(command: unknown, apply: () => unknown): unknown {
     const onError = (error: unknown): never => {
       if (!(error instanceof CommandRefused) && this.#fatal.length === 0) {
@@ -245,7 +263,10 @@ class ClusterRun {
     }
   }
 
-  /** The event that called it is over before the next begins: what is open by then waits for the real world. */
+  /**
+   * Tracks a returned promise until it settles. The simulation finishes each event before it starts the next,
+   * so a promise that is still pending by then must be waiting for real I/O or timers.
+   */
   #watch(name: () => string, outcome: unknown): unknown {
     if (!isPromiseLike(outcome)) return outcome;
     const call = name();
@@ -271,7 +292,7 @@ class ClusterRun {
     if (broken !== null) fail('invariant', `${broken}, on ${replica}`);
   }
 
-  /** By now it has applied all there is. */
+  /** Compares a replica's final state with the expected state. The replica must have applied all entries. */
   #checkState(replica: NodeId, expected: ReadonlyMap<string, string>): void {
     const machine = this.#machines.get(replica);
     if (machine === undefined) return;
@@ -279,7 +300,7 @@ class ClusterRun {
     if (field === null) return;
     fail(
       'replicas-differ',
-      `after the same commands ${field} on ${replica} is not what it is where nothing was ever restarted`,
+      `after the same commands, ${field} on ${replica} differs from that of a state machine that was never restarted`,
     );
   }
 
@@ -292,7 +313,7 @@ class ClusterRun {
     }
   }
 
-  /** The first counts. */
+  /** Records a failure. Only the first one is kept. */
   #note(fault: Fault): void {
     this.#found ??= fault;
   }
@@ -311,11 +332,14 @@ class ClusterRun {
       const [call] = this.#open;
       if (this.#found !== null) throw new FaultFound(this.#found);
       if (call !== undefined)
-        fail('waits', `${call} waits for the real world: a timer, a disk, the network or another thread`);
+        fail(
+          'waits',
+          `${call} waits for something outside the simulation: a timer, a disk, the network or another thread`,
+        );
     }
   }
 
-  /** Every member runs and has applied the same. */
+  /** Returns whether every member is running and has applied its entire log, up to the same index. */
   #agree(): boolean {
     const configuration = this.#cluster.settled();
     if (configuration === null) return false;
@@ -329,6 +353,9 @@ class ClusterRun {
   }
 }
 
-/** So long it takes to look at the clock: else who looks until time has passed would do so for ever. */
+/**
+ * The minimum amount by which each clock read advances the time. Without it, code that busy-waits on the
+ * clock would loop forever.
+ */
 const LOOK_MS = 0.01;
 const EPOCH_MS = 1_767_222_000_000;

@@ -4,7 +4,7 @@ import { printBriefly } from './print.ts';
 import { clusterReplay } from './replay.ts';
 import type { FoundAlone } from './search-alone.ts';
 
-/** How much was tried before it was found. */
+/** The number of command sequences and clusters that were tried before a failure was found. */
 export interface Effort {
   readonly sequences: number;
   readonly clusters: number;
@@ -12,14 +12,14 @@ export interface Effort {
 
 const COMMANDS_SHOWN = 30;
 
-/** @param replay - how to see it again. */
+/** @param replay - The value of the `replay` option that reproduces the failure. */
 export function describeAlone({ fault, trial, shrinks }: FoundAlone, effort: Effort, replay: string): string {
   const { commands, cut } = trial;
   const lines = commands.map((command, at) => `${at + 1}. ${printBriefly(command)}`);
-  // Said only where it matters.
-  if (/^(snapshot|restore)/.test(fault.kind)) lines.splice(cut, 0, '   -- a snapshot --');
+  // Show the snapshot's position only for failures that involve it.
+  if (/^(snapshot|restore)/.test(fault.kind)) lines.splice(cut, 0, '   -- snapshot taken here --');
   return describe(fault, {
-    where: 'One state machine alone shows it, with these commands:',
+    where: 'A single state machine reproduces the failure with these commands:',
     lines,
     effort,
     shrinks,
@@ -31,7 +31,7 @@ export function describeInCluster(
   { trial, fault, injections, commands }: ClusterOutcome,
   effort: Effort,
 ): string {
-  if (fault === null) throw new Error('nothing was found');
+  if (fault === null) throw new Error('the cluster trial has no failure to describe');
   const faults = injections.map(({ atMs, healedAtMs, what }) => {
     const until = healedAtMs === null ? '' : ` to ${seconds(healedAtMs)}`;
     return `${seconds(atMs)}${until}  ${what}`;
@@ -39,10 +39,10 @@ export function describeInCluster(
   const shown = commands.slice(0, COMMANDS_SHOWN).map((command, at) => `${at + 1}. ${printBriefly(command)}`);
   const more = commands.length - shown.length;
   return describe(fault, {
-    where: `It takes a cluster, ${faults.length === 0 ? 'without any fault' : 'with these faults'}:`,
+    where: `Reproducing the failure needs a cluster, ${faults.length === 0 ? 'without any fault' : 'with these faults'}:`,
     lines: [
       ...faults,
-      'and these commands, in the order of the log:',
+      'and these commands, in log order:',
       ...shown,
       ...(more > 0 ? [`and ${more} more`] : []),
     ],
@@ -56,7 +56,7 @@ interface Evidence {
   readonly where: string;
   readonly lines: readonly string[];
   readonly effort: Effort;
-  /** null: by no count. */
+  /** The number of successful shrink steps, or null if they were not counted. */
   readonly shrinks: number | null;
   readonly replay: string;
 }
@@ -64,19 +64,22 @@ interface Evidence {
 function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evidence): string {
   const { sequences, clusters } = effort;
   const tried = [`${sequences} sequences of commands`, ...(clusters === 0 ? [] : [`${clusters} clusters`])];
-  const times = shrinks === null ? '' : `, made smaller ${shrinks} times`;
+  const times = shrinks === null ? '' : `, shrunk ${shrinks} times`;
   return [
-    `${promises[fault.kind]} Not here:`,
+    `${promises[fault.kind]} This rule was violated:`,
     `  ${inShort(fault.sentence)}`,
     '',
     where,
     ...lines.map((line) => `  ${line}`),
     '',
-    `Found after ${tried.join(' and ')}${times}. To see it again: underFaults({ ..., replay: '${replay}' })`,
+    `Found after ${tried.join(' and ')}${times}. To reproduce: underFaults({ ..., replay: '${replay}' })`,
   ].join('\n');
 }
 
-/** Both ends of it: what was expected often stands in the middle of much that is the same. */
+/**
+ * Shortens a long message but keeps both of its ends, because the expected value often follows a long actual
+ * value.
+ */
 function inShort(sentence: string): string {
   if (sentence.length <= SENTENCE_MAX) return sentence;
   const half = SENTENCE_MAX / 2;

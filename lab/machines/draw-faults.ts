@@ -3,12 +3,13 @@ import type { SimulatedRandom } from '../world/simulated/random.ts';
 import type { FaultFamily } from './options.ts';
 
 const FAULTS_MAX = 4;
-/** The cluster is well again for so long before the next one. */
+/** The minimum fault-free time between the end of one fault and the start of the next. */
 const REST_MS = 300;
 
 /**
- * Some faults, one after the other. A replica that loses its disk does so once, and while all others are well: two at the same
- * time may lose what was acknowledged, and that is no fault of anybody's program.
+ * Generates a few random faults that do not overlap. At most one is a disk wipe, and it happens while all
+ * other replicas are healthy. Wiping two disks at once can lose acknowledged data, which would not be a bug
+ * in the code under test.
  */
 export function drawFaults(
   random: SimulatedRandom,

@@ -1,4 +1,4 @@
-/** What a state machine does wrong: which kind it is, and the same in a sentence with names. */
+/** A bug found in a state machine: its kind, and a message with the specifics. */
 export interface Fault {
   readonly kind: FaultKind;
   readonly sentence: string;
@@ -6,34 +6,39 @@ export interface Fault {
 
 export type FaultKind = keyof typeof promises;
 
-/** What is broken with each kind, in a line. */
+/** For each kind of bug, the rule that it violates. */
 export const promises = {
   invariant: 'The invariant holds after every command, on every replica.',
-  model: 'Every result is the one that the model gives.',
+  model: "Every result equals the model's result.",
   'command-refused': 'Every command can be written to the log.',
-  throws: 'apply() throws nothing but CommandRefused; whatever else it throws stops every replica.',
+  throws: 'apply() throws only CommandRefused; any other error stops every replica.',
   waits:
-    'apply() and query() wait for nothing real: a replica that is slow or repeats a command gets another answer.',
-  'time-or-chance': 'apply() asks neither the time nor chance: each replica would get another answer.',
+    'apply() and query() do not wait for real I/O or timers: a slow replica, or one that replays a command, would get a different result.',
+  'time-or-chance':
+    'apply() does not read the clock or use randomness: each replica would get a different result.',
   'not-repeatable': 'The same commands in the same order give the same results and the same state.',
   'effect-outside':
-    'apply() changes nothing but its own state: each replica applies each command, and again after a restart.',
-  'shared-result': 'What apply() and query() return is the caller’s, and changes no more.',
+    'apply() changes only its own state: every replica applies each command, and applies it again after a restart.',
+  'shared-result':
+    'A value returned by apply() or query() belongs to the caller and is not shared with the state.',
   'half-done': 'A command that is refused changes nothing.',
   'query-changes': 'query() changes nothing.',
-  'snapshot-forgets': 'A state machine that was restored from a snapshot goes on like the one that wrote it.',
+  'snapshot-forgets':
+    'A state machine restored from a snapshot behaves like the one that wrote the snapshot.',
   'snapshot-reordered':
-    'A state machine that was restored from a snapshot meets everything in the same order.',
-  'snapshot-changes': 'snapshot() changes nothing: each replica takes its own, at another moment.',
-  'snapshot-late': 'A snapshot is the state as of the call of snapshot(), however late it is read.',
-  'restore-keeps': 'restore() replaces the whole state, whatever it was.',
-  'replicas-differ': 'The same commands bring every replica to the same results and the same state.',
+    'A state machine restored from a snapshot iterates over its data in the original order.',
+  'snapshot-changes':
+    'snapshot() does not change the state: each replica takes snapshots at different times.',
+  'snapshot-late':
+    'A snapshot contains the state at the time snapshot() was called, however late it is read.',
+  'restore-keeps': 'restore() replaces the entire previous state.',
+  'replicas-differ': 'The same commands produce the same results and the same state on every replica.',
   'lost-or-late':
-    'What was acknowledged is in the log, once, and clients see it in the order in which things happened.',
-  stopped: 'No replica stops by itself.',
+    'Every acknowledged command is in the log exactly once, and clients observe commands in real-time order.',
+  stopped: 'No replica stops unexpectedly.',
 } as const;
 
-/** Thrown by whoever finds one. */
+/** Thrown by a check that finds a bug in the state machine. */
 export class FaultFound extends Error {
   readonly fault: Fault;
   constructor(fault: Fault) {

@@ -8,22 +8,25 @@ import { settled } from './settled.ts';
 import type { Handled, Subject } from './subject.ts';
 import { type Later, type Surroundings, within } from './surroundings.ts';
 
-/** What became of one command. */
+/** The outcome of one command or query. */
 export interface Outcome {
   readonly kind: 'result' | 'refusal';
-  /** As it was when it was given. */
+  /** The result as canonical text, captured when it was returned. */
   readonly text: string;
-  /** What the caller has in hand. */
+  /** The actual object that the caller received. */
   readonly given: unknown;
 }
 
-/** Where a state machine asked for time or chance. */
+/** A call that a state machine made to the clock or to a source of randomness, and its source location. */
 export interface Use {
   readonly what: string;
   readonly where: string;
 }
 
-/** One state machine without a cluster, at a time and with a chance that no other one has. */
+/**
+ * One instance of the user's state machine, run without a cluster, with its own simulated clock and random
+ * numbers.
+ */
 export class Life {
   readonly machine: Handled;
   readonly #subject: Subject;
@@ -31,21 +34,28 @@ export class Life {
   #index = 0;
   #isApplying = false;
   #isQuerying = false;
-  /** The first use of time or chance in `apply`. */
+  /** The first call to the clock or to a source of randomness from `apply`. */
   used: Use | null = null;
-  /** The first use as it was made, or restored. */
+  /**
+   * The first call to the clock or to a source of randomness outside `apply` and `query`, such as during
+   * construction or `restore`.
+   */
   usedWhenMade: Use | null = null;
-  /** What `apply` set timers for. */
+  /** The timers that `apply` has set. */
   readonly timers: Later[] = [];
-  /** The last snapshot was read to its end when `restore` was done with it. */
+  /** True if the last `restore` had read its snapshot to the end by the time it finished. */
   hasReadAll = false;
-  /** An answer to a query may depend on time or chance. */
+  /** True if `query` has used the clock or randomness, so that its results may differ between instances. */
   asksInQueries = false;
 
-  /** @param number - lives of different numbers agree on nothing but their commands. */
+  /**
+   * @param number - Selects the clock and random seed. Instances with different numbers see different times
+   *   and random values.
+   */
   constructor(subject: Subject, number: number) {
     const random = SimulatedRandom.fromSeed(number).stream('life');
-    // Years apart, on both sides of the present: whatever moment a program compares the time with lies between two lives.
+    // Put instances years apart, on both sides of the present, so that any date that the code compares with
+    // the clock lies between two instances.
     let nowMs = NEW_YEAR_2026 + (number % 2 === 0 ? number : -number) * YEARS_MS;
     this.#surroundings = {
       now: () => (nowMs += 1 + number),
@@ -61,14 +71,16 @@ export class Life {
     this.machine = subject.make(this.#surroundings);
   }
 
-  /** The next entry of the log is not for this one. */
+  /** Skips one log index without applying a command. */
   skip(): void {
     this.#index += 1;
   }
 
   /**
-   * @param meta - where the command stands in the log. Default: behind the last one.
-   * @throws FaultFound; and what `apply` throws, but for refusals.
+   * Applies an encoded command.
+   *
+   * @param meta - The command's log position. Default: the index after the last command.
+   * @throws FaultFound, or any error from `apply` other than `CommandRefused`.
    */
   async apply(bytes: Uint8Array, meta = { index: this.#index + 1, term: 1 }): Promise<Outcome> {
     this.#index = meta.index;
@@ -89,7 +101,11 @@ export class Life {
     }
   }
 
-  /** What `apply` throws is an outcome too. @throws FaultFound */
+  /**
+   * Like `apply`, but returns an error thrown by the state machine as a refusal.
+   *
+   * @throws FaultFound
+   */
   async attempt(bytes: Uint8Array): Promise<Outcome> {
     try {
       return await this.apply(bytes);
@@ -117,16 +133,18 @@ export class Life {
     }
   }
 
-  /** What `snapshot` gives, to be read whenever somebody likes. */
+  /**
+   * Calls the state machine's `snapshot` now, and returns a function that reads the snapshot's content later.
+   */
   snapshot(): () => Promise<Buffer> {
     const chunks = this.#takeSnapshot();
-    if (chunks === undefined) fail('snapshot-forgets', 'snapshot() gave nothing: is there a `return`?');
+    if (chunks === undefined) fail('snapshot-forgets', 'snapshot() returned nothing: is a `return` missing?');
     if (!isPromiseLike(chunks)) return () => this.#read(chunks);
-    // What else becomes of it is nobody's concern any more.
+    // The promise is reported as a bug below, so ignore a later rejection.
     chunks.then(undefined, () => {});
     return fail(
       'snapshot-forgets',
-      'snapshot() gave a promise, and has to give its chunks at once: leave out `async`, or write `async *snapshot()`',
+      'snapshot() returned a promise, but must return its chunks synchronously: remove `async`, or write `async *snapshot()`',
     );
   }
 
@@ -151,7 +169,10 @@ export class Life {
     return Buffer.concat(read);
   }
 
-  /** In pieces that have nothing to do with those that were written. The commands that follow count from `index`. */
+  /**
+   * Restores a snapshot, split into chunks whose boundaries are unrelated to those that were written. Later
+   * commands continue after `index`.
+   */
   async restore(content: Uint8Array, index: number): Promise<void> {
     const bytes = content.length <= SHORT_BYTES ? 1 : PIECE_BYTES;
     const pieces = async function* (): AsyncGenerator<Uint8Array> {
@@ -164,19 +185,23 @@ export class Life {
     this.#index = index;
     try {
       const restored = within(this.#surroundings, () => this.machine.restore?.(pieces()));
-      // What it did not wait for goes on while others wait for it.
+      // Record this as soon as `restore` resolves, because a read that it did not await continues while this
+      // method waits.
       const done = Promise.resolve(restored).then(() => {
         this.hasReadAll = isRead;
       });
       await settled(done, 'restore()');
     } catch (error) {
       if (error instanceof Error && error.name === 'FaultFound') throw error;
-      fail('snapshot-forgets', `restore() does not read what snapshot() wrote: ${String(error)}`);
+      fail('snapshot-forgets', `restore() cannot read what snapshot() wrote: ${String(error)}`);
     }
   }
 }
 
-/** Who is asked may use up the question. What cannot be copied as it is, is passed on. */
+/**
+ * Copies a query, because the state machine may mutate it. A query that cannot be cloned faithfully is
+ * returned as it is.
+ */
 export function ownCopy(query: unknown): unknown {
   if (typeof query !== 'object') return query;
   try {
@@ -191,7 +216,7 @@ function bytesOf(chunk: unknown): Buffer {
   if (chunk instanceof Uint8Array) return Buffer.from(chunk);
   return fail(
     'snapshot-forgets',
-    `snapshot() gave ${printBriefly(chunk)} for a chunk, and chunks are bytes: Buffer.from(text)`,
+    `snapshot() returned ${printBriefly(chunk)} as a chunk, but chunks must be bytes: use Buffer.from(text)`,
   );
 }
 
@@ -202,12 +227,18 @@ function noSnapshot(error: unknown): never {
 const NEW_YEAR_2026 = 1_767_225_600_000;
 const YEARS_MS = 100_000_000_000;
 
-/** Odd, so that no number and no character is safe from being cut. */
+/**
+ * The chunk size for restores. It is odd, so that chunk boundaries can split any multi-byte number or
+ * character.
+ */
 const PIECE_BYTES = 61;
-/** What is no longer comes byte by byte: whoever reads one piece only, or each by itself, notices. */
+/**
+ * A snapshot up to this size is restored one byte per chunk, which exposes code that reads only one chunk or
+ * decodes each chunk separately.
+ */
 const SHORT_BYTES = 512;
 
-/** As `Math.random`: 53 bits. */
+/** Returns a random number in [0, 1) with 53 bits of precision, like `Math.random`. */
 export function chanceOf(random: SimulatedRandom): number {
   return (random.integer(0, 2 ** 26) * 2 ** 27 + random.integer(0, 2 ** 27)) / 2 ** 53;
 }

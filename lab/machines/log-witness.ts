@@ -10,15 +10,15 @@ import { operationOf, ownBytes } from './sent-command.ts';
 import type { Subject } from './subject.ts';
 
 /**
- * Whether clients saw one state machine, without a search for an order that explains it: the log is the order. A new state
- * machine is taken through it once, and
+ * Checks that the clients' history is linearizable (Herlihy and Wing). No search is needed, because the log
+ * gives the order of the writes. A fresh state machine replays the log once, and the following must hold:
  *
- *  - every replica's result for an entry, and what its client heard, is the one that the new state machine gives;
- *  - a command that was acknowledged is there, once, and behind all that were acknowledged before it was called;
- *  - a query is answered by the state after some entry that no earlier call had passed, and that somebody had applied by then.
- *    It gets the earliest that explains it, which leaves most room to all later ones.
- *
- * That is linearizability (Herlihy and Wing), for a history whose order of writes is known.
+ * - For each entry, every replica's result and the client's response equal the fresh state machine's result.
+ * - Every acknowledged command is in the log exactly once, after all commands that were acknowledged before
+ *   it was called.
+ * - Every query result matches the state after some entry. That entry must be no older than what earlier
+ *   calls had observed, and some replica must have applied it before the query returned. The earliest
+ *   matching entry is chosen, which constrains later queries the least.
  */
 export class LogWitness {
   readonly #subject: Subject;
@@ -28,12 +28,16 @@ export class LogWitness {
     this.#subject = subject;
   }
 
-  /** Commands in the order of the log. */
+  /** The applied commands, in log order. */
   get commands(): unknown[] {
     return this.#inOrder().map(({ bytes }) => this.#subject.codec.decode(Buffer.from(ownBytes(bytes))));
   }
 
-  /** @throws FaultFound when another replica made something else of this entry. */
+  /**
+   * Records that a replica applied an entry.
+   *
+   * @throws FaultFound if another replica had a different command or result at the same index.
+   */
   onApplied(replica: NodeId, entry: Entry, result: unknown, atMs: number): void {
     if (entry.kind !== 'command') return;
     const text = textOf(result);
@@ -49,11 +53,16 @@ export class LogWitness {
     if (known.text === text) return;
     fail(
       'replicas-differ',
-      `${this.#named(known)} gave ${known.text} on ${known.by}, and ${text} on ${replica}`,
+      `${this.#named(known)} returned ${known.text} on ${known.by}, but ${text} on ${replica}`,
     );
   }
 
-  /** After the last call. @returns the state that all replicas should be in. @throws FaultFound */
+  /**
+   * Checks the history. Call it after the last client call has finished.
+   *
+   * @returns The state that all replicas should be in.
+   * @throws FaultFound if the history is not linearizable.
+   */
   async judge(calls: readonly Call[]): Promise<ReadonlyMap<string, string>> {
     const log = this.#inOrder();
     const places = this.#placesOf(log, calls);
@@ -72,7 +81,8 @@ export class LogWitness {
       for (const question of questions) {
         if (question.place !== null || place < earliest(question, questions)) continue;
         const { text } = await life.query(question.call.value);
-        // Time and chance in a query harm nobody, and no other state machine gives that answer.
+        // A query may use the clock or randomness. Its result then cannot be reproduced, so any result is
+        // accepted.
         if (text === question.call.heard?.text || life.asksInQueries) question.place = place;
         else if ((log[place]?.atMs ?? Number.POSITIVE_INFINITY) > (question.call.heard?.atMs ?? 0)) {
           const { value, heard } = question.call;
@@ -82,7 +92,7 @@ export class LogWitness {
           }
           fail(
             'lost-or-late',
-            `query(${value === undefined ? '' : printBriefly(value)}) answered ${heard?.text}, which was so at no moment between call and answer`,
+            `query(${value === undefined ? '' : printBriefly(value)}) returned ${heard?.text}, which matches no state between its call and its return`,
           );
         }
       }
@@ -97,16 +107,19 @@ export class LogWitness {
     if (text !== entry.text) {
       fail(
         'replicas-differ',
-        `${call} gave ${entry.text} on ${entry.by}, and ${text} where nothing was ever restarted`,
+        `${call} returned ${entry.text} on ${entry.by}, but ${text} on a state machine that was never restarted`,
       );
     }
     const heard = calls[operationOf(entry.bytes)]?.heard;
     if (heard?.kind === 'answer' && heard.text !== text) {
-      fail('replicas-differ', `${call} gave ${text}, and its caller heard ${heard.text}`);
+      fail('replicas-differ', `${call} returned ${text}, but its caller received ${heard.text}`);
     }
   }
 
-  /** Where in the log each acknowledged command is: 1 for the first. */
+  /**
+   * Returns the 1-based position of each command in the log, by operation number, and checks those positions
+   * against the clients' responses.
+   */
   #placesOf(log: readonly Committed[], calls: readonly Call[]): ReadonlyMap<number, number> {
     const places = new Map<number, number>();
     for (const [at, entry] of log.entries()) {
@@ -114,7 +127,7 @@ export class LogWitness {
       if (places.has(operation)) fail('lost-or-late', `${this.#named(entry)} was applied twice`);
       places.set(operation, at + 1);
       if (calls[operation]?.heard?.kind === 'refused') {
-        fail('lost-or-late', `${this.#named(entry)} was refused, and applied all the same`);
+        fail('lost-or-late', `${this.#named(entry)} was refused, but was applied anyway`);
       }
     }
     const acknowledged = calls.filter(({ kind, heard }) => kind === 'command' && heard?.kind === 'answer');
@@ -125,7 +138,7 @@ export class LogWitness {
       if ((places.get(call.operation) ?? 0) < passedBefore(call, places, calls)) {
         fail(
           'lost-or-late',
-          `${printBriefly(call.value)} came before a command that was acknowledged before it was called`,
+          `${printBriefly(call.value)} precedes in the log a command that had been acknowledged before it was called`,
         );
       }
     }
@@ -144,23 +157,26 @@ export class LogWitness {
 interface Committed {
   readonly index: Index;
   readonly term: Term;
-  /** The lab's number and the user's command. */
+  /** The entry's payload: the operation number, followed by the user's encoded command. */
   readonly bytes: Uint8Array;
   readonly text: string;
   readonly by: NodeId;
-  /** When the first replica applied it. */
+  /** The time at which the first replica applied the entry. */
   readonly atMs: number;
 }
 
 interface Question {
   readonly call: Call;
-  /** The log was known to be so far when it was asked. */
+  /** The number of commands known to be in the log when the query was called. */
   readonly from: number;
-  /** After how many commands the state explains its answer; null: not found yet. */
+  /**
+   * The number of commands after which the state matches the query's result, or null if no match has been
+   * found yet.
+   */
   place: number | null;
 }
 
-/** How far the log was known to be at least when this was called. */
+/** Returns the highest log position of any command that was acknowledged before this call started. */
 function passedBefore(call: Call, places: ReadonlyMap<number, number>, calls: readonly Call[]): number {
   let passed = 0;
   for (const { operation, heard } of calls) {
@@ -170,12 +186,15 @@ function passedBefore(call: Call, places: ReadonlyMap<number, number>, calls: re
   return passed;
 }
 
-/** Nobody goes back behind what an earlier answer showed. */
+/**
+ * Returns the earliest log position that a query may observe. It must not see an older state than any call
+ * that returned before it started.
+ */
 function earliest({ call, from }: Question, questions: readonly Question[]): number {
   let place = from;
   for (const { call: other, place: answeredAt } of questions) {
     if ((other.heard?.atMs ?? 0) >= call.calledAtMs) continue;
-    // One without a place comes first: it was called earlier.
+    // An earlier query that has no position yet must be matched first, so this query has to wait.
     place = Math.max(place, answeredAt ?? Number.POSITIVE_INFINITY);
   }
   return place;

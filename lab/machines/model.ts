@@ -5,9 +5,10 @@ import { named } from './reference.ts';
 import type { Subject } from './subject.ts';
 
 /**
- * Takes a model through the log, command by command.
+ * Creates an instance of the user's reference model, to be fed the log's commands in order.
  *
- * @returns holds a result against the model's; without a model it is content with any. @throws FaultFound
+ * @returns A function that applies a command to the model and throws `FaultFound` if the given result differs
+ *   from the model's. If the user supplied no model, the function accepts every result.
  */
 export function modelOf(subject: Subject): (command: Uint8Array, text: string) => void {
   const model = subject.makeModel();
@@ -15,7 +16,7 @@ export function modelOf(subject: Subject): (command: Uint8Array, text: string) =
   return (command, text) => {
     const expected = resultOf(() => model.apply(subject.codec.decode(Buffer.from(command))));
     if (expected !== text)
-      fail('model', `apply(${named(subject, command)}) gave ${text}; the model gives ${expected}`);
+      fail('model', `apply(${named(subject, command)}) returned ${text}; the model returns ${expected}`);
   };
 }
 

@@ -1,54 +1,80 @@
 import type { CommandCodec, StateMachine } from '../../src/node/state-machine.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 
-/** Any state machine, whatever it takes and gives. */
+/** A state machine with any command, query and result types. */
 export type AnyStateMachine = StateMachine<never, unknown, never, unknown>;
 
 export type CommandOf<Machine extends AnyStateMachine> = Parameters<Machine['apply']>[0];
 export type ResultOf<Machine extends AnyStateMachine> = Awaited<ReturnType<Machine['apply']>>;
 export type QueryOf<Machine extends AnyStateMachine> = Parameters<Machine['query']>[0];
 
-/** An arbitrary of fast-check, of whichever of its releases: their classes have private fields, so none fits the other's type. */
+/**
+ * A fast-check arbitrary from any version of fast-check. The type is structural because the library's classes
+ * have private fields, which makes its versions incompatible with each other.
+ */
 export interface Arbitrary<T> {
   generate(random: never, biasFactor: number | undefined): { readonly value: T };
 }
 
-/** What a state machine promises, and how hard it is tried. Only the first two are needed. */
+/**
+ * The options of `underFaults`: the state machine, its expected properties, and how thoroughly to test it.
+ * Only `stateMachine` and `commands` are required.
+ */
 export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
-  /** A new one each time: for each replica, and for each start of one. */
+  /**
+   * Creates the state machine. It must return a new instance each time, because it is called for every
+   * replica and every restart.
+   */
   readonly stateMachine: () => Machine;
-  /** What clients propose, as an arbitrary of fast-check. */
+  /** A fast-check arbitrary that generates the commands that clients propose. */
   readonly commands: Arbitrary<CommandOf<Machine>>;
-  /** Holds after every command, on every replica. False, or throwing, breaks it. */
+  /**
+   * A condition that must hold after every command on every replica. Returning false or throwing fails the
+   * test.
+   */
   readonly invariant?: (machine: Machine) => unknown;
-  /** What clients ask. Without it queries are tried only where `query` takes nothing. */
+  /**
+   * A fast-check arbitrary that generates queries. If omitted, `query` is tested only if it takes no
+   * parameters.
+   */
   readonly queries?: Arbitrary<QueryOf<Machine>>;
-  /** A plain program that does the same: every result has to be equal to its. */
+  /**
+   * Creates a simple reference implementation. Every result of the state machine must equal the model's
+   * result.
+   */
   readonly model?: () => { apply(command: CommandOf<Machine>): ResultOf<Machine> };
-  /** The one that `RaftNode.open` is given. Default: the library's own. */
+  /** The command codec that you pass to `RaftNode.open`. Default: the library's default codec. */
   readonly codec?: CommandCodec<CommandOf<Machine>>;
   /**
-   * What has to be equal on every replica. Default: all that the state machine shows of its fields; give this where some of
-   * them are only a cache.
+   * Selects the state that must be equal on every replica. Default: all enumerable fields of the state
+   * machine. Use this option to exclude fields that are only caches.
    */
   readonly state?: (machine: Machine) => unknown;
-  /** How long it may take, shrinking included. Default: 4,000, as test runners stop a test after 5 s. */
+  /**
+   * The time budget in milliseconds, including shrinking. Default: 4,000, because test runners time out after
+   * 5 s.
+   */
   readonly timeMs?: number;
-  /** Clusters to try at most. Default: as many as fit in the time. */
+  /** The maximum number of clusters to run. Default: as many as fit in the time budget. */
   readonly runs?: number;
-  /** Equal seeds try the same. Default: another one each time; a failure names it. */
+  /**
+   * The random seed. The same seed generates the same tests. Default: a new seed for each call, which is
+   * reported on failure.
+   */
   readonly seed?: number;
-  /** How many replicas a cluster has. Default: 3. */
+  /** The number of replicas in each cluster. Default: 3. */
   readonly replicas?: number;
-  /** Which faults strike it. Default: all of them; none: `[]`. */
+  /** The kinds of fault to inject. Default: all kinds. Pass `[]` for none. */
   readonly faults?: readonly FaultFamily[];
-  /** One cluster and its faults, as `parseScenario` reads them, in place of random ones. */
+  /**
+   * A scenario from `parseScenario` that defines the cluster and its faults, to use instead of random ones.
+   */
   readonly scenario?: Scenario;
-  /** Only what a failure said of itself, once more. */
+  /** The replay string from a failure message. If set, only that failure is rerun. */
   readonly replay?: string;
 }
 
-/** Kinds of faults that random clusters meet. */
+/** A kind of fault that can be injected into randomly generated clusters. */
 export type FaultFamily = 'crash' | 'power-cut' | 'partition' | 'pause' | 'slow-disk' | 'clock' | 'wipe';
 
 export const faultFamilies: readonly FaultFamily[] = [
@@ -61,15 +87,15 @@ export const faultFamilies: readonly FaultFamily[] = [
   'wipe',
 ];
 
-/** What was tried. */
+/** Statistics of an `underFaults` test that passed. */
 export interface UnderFaultsReport {
   readonly seed: number;
-  /** Sequences of commands that a state machine went through alone. */
+  /** The number of command sequences run on the state machine without a cluster. */
   readonly sequences: number;
-  /** Clusters that ran under faults. */
+  /** The number of simulated clusters that were run. */
   readonly clusters: number;
-  /** Commands that those committed. */
+  /** The total number of commands that the clusters committed. */
   readonly commands: number;
-  /** Faults that struck them. */
+  /** The total number of faults injected into the clusters. */
   readonly faults: number;
 }

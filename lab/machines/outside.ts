@@ -3,9 +3,10 @@ import { types } from 'node:util';
 import { print } from './print.ts';
 
 /**
- * What a state machine reaches and does not own: whatever two new ones have in common, and the variables around its methods,
- * in its module or in a test. Who changes those when a command is applied changes them on each replica, and after each
- * restart again. A cache there is no harm: applied once more, the same commands leave it as it is.
+ * Tracks the objects that a state machine can reach but does not own: those that two new instances share, and
+ * the variables that its methods capture from a module or test. If `apply` changes such an object, the side
+ * effect repeats on every replica and after every restart. A shared cache is harmless, because applying the
+ * same commands again leaves it unchanged.
  */
 export class Outside {
   readonly #things: readonly Thing[];
@@ -14,13 +15,15 @@ export class Outside {
     this.#things = distinct([...sharedFields(one, other), ...variablesAround(methodsOf(one))]);
   }
 
-  /** Of each thing, by its name, what it holds now. */
+  /** Returns the current content of each tracked object as text, keyed by the object's name. */
   look(): ReadonlyMap<string, string> {
     return new Map(this.#things.map(({ name, value }) => [name, printThing(value)]));
   }
 }
 
-/** The first that is not as it was, or not there any more. */
+/**
+ * Returns the first key that was added, changed or removed between the two maps, or null if they are equal.
+ */
 export function changed(
   before: ReadonlyMap<string, string>,
   after: ReadonlyMap<string, string>,
@@ -63,8 +66,9 @@ function methodsOf(machine: object): Thing[] {
 }
 
 /**
- * Node shows them to debuggers only. One is asked for the variables that V8 keeps for a function: those that it, or a function
- * beside it, uses.
+ * Returns the variables that the methods capture from enclosing scopes. Node exposes these only to debuggers,
+ * so this function uses an inspector session. V8 retains only the variables that the function, or another
+ * function in the same scope, uses.
  */
 function variablesAround(methods: readonly Thing[]): Thing[] {
   const session = new Session();
@@ -72,7 +76,7 @@ function variablesAround(methods: readonly Thing[]): Thing[] {
   const found: Thing[] = [];
   const post = <T>(method: string, params: object): T => {
     let answer: unknown;
-    // Of the own thread, so it answers before this returns.
+    // The session is connected to the current thread, so the callback runs before `post` returns.
     session.post(method, params, (error: Error | null, result: unknown) => {
       answer = error === null ? result : {};
     });
@@ -108,7 +112,7 @@ function variablesAround(methods: readonly Thing[]): Thing[] {
       }
     }
   } catch {
-    // A Node without an inspector, or one that is taken: then these variables are not looked at.
+    // If the inspector is unavailable or already in use, captured variables are not tracked.
   } finally {
     Reflect.deleteProperty(globalThis, key);
     session.disconnect();
@@ -116,13 +120,19 @@ function variablesAround(methods: readonly Thing[]): Thing[] {
   return found.flatMap(exportsOf).filter(({ value }) => isPlain(value));
 }
 
-/** What a module gives to others stands for itself: there the mocks are. */
+/**
+ * Expands a module namespace into its individual exports, which is where mocks are found. Any other object is
+ * returned as it is.
+ */
 function exportsOf(thing: Thing): Thing[] {
   if (!types.isModuleNamespaceObject(thing.value)) return [thing];
   return Object.entries(thing.value).flatMap(([name, value]) => (isThing(value) ? [{ name, value }] : []));
 }
 
-/** Data that somebody may collect in, and mocks; not whole modules, classes and services. */
+/**
+ * Returns whether a value is worth tracking. Plain data containers and mock functions are; modules, classes
+ * and service objects are not.
+ */
 function isPlain(value: object): boolean {
   if (typeof value === 'function') return 'mock' in value;
   const prototype: unknown = Object.getPrototypeOf(value);
@@ -140,9 +150,13 @@ function distinct(things: readonly Thing[]): Thing[] {
   });
 }
 
-/** Of a mock it counts what it was called with. A service may reach the whole program, so nobody looks far. */
+/**
+ * Formats an object for comparison. A mock is represented by its recorded calls. The depth is limited,
+ * because an object may reference the entire program.
+ */
 function printThing(value: object): string {
-  // Only of a function: a mocked module throws when it is asked for what it does not have.
+  // Read `mock` only from functions, because a mocked module throws on access to a property that it does not
+  // have.
   const { mock } = typeof value === 'function' ? (value as { mock?: { calls?: unknown } }) : {};
   return print(mock?.calls === undefined ? value : mock.calls, { depth: 4 });
 }

@@ -1,26 +1,30 @@
 import { inspect } from 'node:util';
 
 /**
- * A value as text, equal for values that mean the same: with all that is in it, and without regard to the order of keys and
- * of the entries of maps and sets. Getters are not called.
+ * Formats a value as canonical text, so that equivalent values give equal strings. The text includes all
+ * nested content and does not depend on the order of object keys or of Map and Set entries. Getters are not
+ * called.
  */
 export function print(value: unknown, { depth = Number.POSITIVE_INFINITY } = {}): string {
   return plain(inspect(value, { ...whole, depth, sorted: true }));
 }
 
-/** What `apply` or `query` gave. Nothing at all is null by the time that a caller has it. */
+/**
+ * Formats a result of `apply` or `query`. `undefined` is formatted as null, which is what a caller would
+ * receive.
+ */
 export function printGiven(value: unknown): string {
   return print(value ?? null);
 }
 
-/** As `print`, but in the order in which a program would meet the entries. */
+/** Like `print`, but keeps keys and entries in iteration order. */
 export function printInOrder(value: unknown): string {
   return plain(inspect(value, whole));
 }
 
 /**
- * Without what no codec keeps and no program means: where an error was made, that an object has no prototype, that bytes are in a
- * Buffer, fields that hold undefined, and the sign of zero.
+ * Removes details that codecs do not preserve and programs do not rely on: error stack traces, null
+ * prototypes, the difference between Buffer and Uint8Array, fields set to undefined, and the sign of zero.
  */
 function plain(text: string): string {
   if (!/undefined|null prototype|Buffer\(|-0|\n/.test(text)) return text;
@@ -34,7 +38,7 @@ function plain(text: string): string {
     .replace(/(^|[\s[(])-0(?=[\s,\])}]|$)/g, '$10');
 }
 
-/** One line for a reader, cut where it grows too long. */
+/** Formats a value for an error message, truncated if it is too long. */
 export function printBriefly(value: unknown): string {
   const options = { ...whole, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
   const text = inspect(value, options).replaceAll(NO_PROTOTYPE, '');
@@ -43,7 +47,9 @@ export function printBriefly(value: unknown): string {
 
 const BRIEF_LENGTH = 300;
 
-/** Objects of `fc.record` have none. */
+/**
+ * The prefix that `inspect` prints for objects without a prototype, such as those that `fc.record` generates.
+ */
 const NO_PROTOTYPE = '[Object: null prototype] ';
 
 const whole = {

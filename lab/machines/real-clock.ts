@@ -1,6 +1,6 @@
 import { hrtime } from 'node:process';
 
-/** Milliseconds that pass although a test runner has put fake timers in the place of all others. */
+/** Returns real monotonic time in milliseconds, even if a test runner has installed fake timers. */
 export function realNow(): number {
   return Number(hrtime.bigint()) / 1_000_000;
 }

@@ -3,7 +3,7 @@ import { changed } from './outside.ts';
 import { printBriefly } from './print.ts';
 import type { Subject } from './subject.ts';
 
-/** What another life is held against. */
+/** The reference run of a command sequence, which other instances are compared with. */
 export interface Reference {
   readonly commands: readonly Uint8Array[];
   readonly outcomes: readonly Outcome[];
@@ -14,7 +14,10 @@ export interface Reference {
 export const named = (subject: Subject, bytes: Uint8Array | undefined): string =>
   bytes === undefined ? '' : printBriefly(subject.codec.decode(Buffer.from(bytes)));
 
-/** In what two state machines differ: a field, or what they answer where no field shows it. null: in nothing. */
+/**
+ * Returns the name of a field in which two instances differ or, if all fields are equal, of a query whose
+ * results differ. Returns null if there is no difference.
+ */
 export async function otherState(
   subject: Subject,
   lives: readonly [Life, Life],
@@ -25,7 +28,10 @@ export async function otherState(
   return field ?? otherAnswer(subject, lives, queries);
 }
 
-/** What of them queries show. */
+/**
+ * Describes the first query for which two instances return different results, or returns null if there is
+ * none.
+ */
 export async function otherAnswer(
   subject: Subject,
   [one, other]: readonly [Life, Life],
@@ -33,21 +39,27 @@ export async function otherAnswer(
 ): Promise<string | null> {
   for (const query of queries) {
     const [{ text }, again] = [await one.query(query), await other.query(query)];
-    // Time and chance in a query harm nobody.
+    // A query is allowed to use the clock or randomness.
     if (text !== again.text && !one.asksInQueries && !(await tellsOfReplica(subject, query))) {
-      return `what query(${query === undefined ? '' : printBriefly(query)}) gives`;
+      return `the result of query(${query === undefined ? '' : printBriefly(query)})`;
     }
   }
   return null;
 }
 
-/** Since when it runs, what memory it takes: two new state machines have other answers already. */
+/**
+ * Returns whether a query reports something replica-specific, such as uptime or memory use. That is the case
+ * if two new instances already answer it differently.
+ */
 export async function tellsOfReplica(subject: Subject, query: unknown): Promise<boolean> {
   const [one, other] = [new Life(subject, 1), new Life(subject, 2)];
   return (await one.query(query)).text !== (await other.query(query)).text;
 }
 
-/** Applies the rest of the commands, and says where a result is another one. */
+/**
+ * Applies the commands from position `from` on, and describes the first result that differs from the
+ * reference or the first invariant violation. Returns null if there is neither.
+ */
 export async function firstDifference(
   subject: Subject,
   life: Life,
@@ -63,7 +75,7 @@ export async function firstDifference(
     }
     const call = `apply(${named(subject, bytes)})`;
     const { text: found } = await life.attempt(bytes);
-    if (found !== expected) return `${call} gave ${expected}, and then ${found}`;
+    if (found !== expected) return `${call} returned ${expected} in one run, but ${found} in another`;
     const broken = subject.broken(life.machine);
     if (broken !== null) return `${broken} after ${call}`;
   }

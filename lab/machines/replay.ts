@@ -1,13 +1,17 @@
-/** What a failure says of itself, to be seen again. */
+/** The parsed form of a replay string, which identifies a failure so that it can be reproduced. */
 export type Replay =
   | { readonly kind: 'alone'; readonly seed: number; readonly path: string }
   | { readonly kind: 'cluster'; readonly seed: number; readonly endsAfterMs: number | null };
 
-/** As a failure says it. */
+/** Formats the replay string for a failure in a cluster. */
 export const clusterReplay = (seed: number, endsAfterMs: number | null): string =>
   `cluster:${seed}${endsAfterMs === null ? '' : `:${endsAfterMs}`}`;
 
-/** @throws RangeError */
+/**
+ * Parses the `replay` option.
+ *
+ * @throws RangeError if the string is malformed.
+ */
 export function parseReplay(text: string | undefined): Replay | null {
   if (text === undefined) return null;
   const [, kind, seed, path] = /^(alone|cluster):(-?\d+)(?::([\d:]+))?$/.exec(text) ?? [];
@@ -16,6 +20,6 @@ export function parseReplay(text: string | undefined): Replay | null {
   }
   if (kind === 'alone' && path !== undefined) return { kind, seed: Number(seed), path };
   throw new RangeError(
-    `replay: expected what a failure said, such as "cluster:42", found ${JSON.stringify(text)}`,
+    `replay: expected the replay string from a failure message, such as "cluster:42", found ${JSON.stringify(text)}`,
   );
 }

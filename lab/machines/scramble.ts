@@ -1,7 +1,8 @@
 /**
- * Changes all that can be changed of a value, as a careless caller may. Whoever kept a part of it will notice.
+ * Destructively mutates every mutable part of a value, as a careless caller might. This exposes a state
+ * machine that still holds a reference to any part of the value.
  *
- * @param undo - gets what brings it back, to be called last first.
+ * @param undo - Receives functions that restore the value. Call them in reverse order.
  */
 export function scramble(value: unknown, undo: (() => void)[], seen = new Set<object>()): void {
   if (typeof value !== 'object' || value === null || seen.has(value)) return;
@@ -33,7 +34,8 @@ export function scramble(value: unknown, undo: (() => void)[], seen = new Set<ob
     undo.push(() => {
       if (Object.isExtensible(value)) Object.defineProperties(value, before);
     });
-    // What is frozen, or has no such part, stays as it is.
+    // The Reflect functions do not throw, so frozen objects and non-configurable properties are left
+    // unchanged.
     for (const key of Object.keys(value)) Reflect.deleteProperty(value, key);
     if (Array.isArray(value)) Reflect.set(value, 'length', 0);
   }

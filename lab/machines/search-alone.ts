@@ -7,15 +7,15 @@ import type { Subject } from './subject.ts';
 export interface AloneSearch {
   readonly subject: Subject;
   readonly commands: fc.Arbitrary<unknown>;
-  /** null: `query` is not asked. */
+  /** The arbitrary for queries, or null if `query` is not tested. */
   readonly queries: fc.Arbitrary<unknown> | null;
 }
 
-/** A fault and the smallest trial that shows it. */
+/** A bug and the smallest trial found that reproduces it. */
 export interface FoundAlone {
   readonly fault: Fault;
   readonly trial: Trial;
-  /** How fast-check finds it again. */
+  /** The fast-check seed that, together with `path`, reproduces the failure. */
   readonly seed: number;
   readonly path: string;
   readonly shrinks: number;
@@ -25,24 +25,30 @@ export interface AloneLimits {
   readonly seed: number;
   readonly runsMax: number;
   readonly timeMs: number;
-  /** Only this one, again. */
+  /** A fast-check counterexample path. If set, only that case is replayed. */
   readonly path?: string;
-  /** Tried first, and shrunk like any other. */
+  /** Trials to run before the generated ones. They are shrunk like any other trial. */
   readonly examples?: readonly Trial[];
 }
 
 const COMMANDS_MAX = 30;
-/** Now and then: what has a bound, such as a list of the last 40, is right below it. */
+/**
+ * The maximum length of the occasional long sequence. These are needed because bounded structures, such as a
+ * list of the last 40 items, behave correctly until they fill up.
+ */
 const COMMANDS_MANY = 120;
 const SNAPSHOT_EVERY = 7;
-/** Of the time, on top of it. */
+/** The extra time allowed for `trim`, as a fraction of `timeMs`. */
 const TRIMMING = 0.5;
 
 const FIRST_COMMANDS = 8;
 const FIRST_CUT = 5;
 const FIRST_QUERIES = 3;
 
-/** One that shows most of what can be wrong. A large state is tried but once in the time that there is. */
+/**
+ * Builds a short first trial that exposes most kinds of bug. With a large state, the time budget may allow
+ * only this one trial.
+ */
 export function firstTrial({ commands, queries }: AloneSearch, seed: number): Trial {
   return {
     commands: fc.sample(commands, { numRuns: FIRST_COMMANDS, seed }),
@@ -51,7 +57,7 @@ export function firstTrial({ commands, queries }: AloneSearch, seed: number): Tr
   };
 }
 
-/** What is wrong there; null: nothing. */
+/** Runs one trial and returns the bug that it finds, or null. */
 export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | null> {
   try {
     await tryAlone(subject, trial);
@@ -62,16 +68,17 @@ export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | n
   }
 }
 
-/** Tries sequences of commands until something is wrong, and then makes that small. */
+/** Runs random command sequences on the state machine until one fails, and then shrinks that sequence. */
 export async function searchAlone(
   { subject, commands, queries }: AloneSearch,
   { seed, runsMax, timeMs, path, examples = [] }: AloneLimits,
 ): Promise<{ readonly found: FoundAlone | null; readonly sequences: number }> {
   const untilMs = realNow() + timeMs * (1 + TRIMMING);
-  // A snapshot belongs to the command after it, so that it stays where it is when others are left out.
+  // The snapshot marker is attached to the command that follows it, so that it keeps its position when
+  // shrinking removes other commands.
   const steps = fc.record({ command: commands, snapshots: fc.nat({ max: SNAPSHOT_EVERY }) });
   const sequences = fc.record({
-    // Short ones as often as long ones.
+    // Generate short sequences as often as long ones.
     steps: fc.oneof(
       { weight: 6, arbitrary: fc.array(steps, { maxLength: 6 }) },
       { weight: 5, arbitrary: fc.array(steps, { minLength: 1, maxLength: COMMANDS_MAX, size: 'max' }) },
@@ -83,7 +90,7 @@ export async function searchAlone(
     queries:
       queries === null ? fc.constant<unknown[]>([]) : fc.array(queries, { minLength: 1, maxLength: 3 }),
   });
-  // While it shrinks it must not turn into another fault.
+  // While shrinking, accept only failures of the same kind as the first.
   let kind: FaultKind | null = null;
   const property = fc.asyncProperty(sequences, async (sequence) => {
     try {
@@ -111,7 +118,10 @@ export async function searchAlone(
   return { found, sequences: numRuns };
 }
 
-/** Leaves out each command that it does without; fast-check goes by halves, and may stop early. */
+/**
+ * Removes each command that is not needed to reproduce the failure. fast-check shrinks by halving and may
+ * stop before the sequence is minimal.
+ */
 async function trim(
   subject: Subject,
   found: Pick<FoundAlone, 'fault' | 'trial'>,
@@ -132,7 +142,10 @@ interface Sequence {
   readonly queries: unknown[];
 }
 
-/** The first step of those that say so is preceded by the snapshot; without any it comes last. */
+/**
+ * Converts a generated sequence to a trial. The snapshot is taken before the first step that is marked for
+ * it, or after the last step if none is marked.
+ */
 function trialOf({ steps, queries }: Sequence): Trial {
   const cut = steps.findIndex(({ snapshots }) => snapshots === SNAPSHOT_EVERY);
   return { commands: steps.map(({ command }) => command), cut: cut === -1 ? steps.length : cut, queries };

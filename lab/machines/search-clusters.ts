@@ -11,22 +11,25 @@ import type { Subject } from './subject.ts';
 export interface ClusterSearch {
   readonly subject: Subject;
   readonly commands: fc.Arbitrary<unknown>;
-  /** null: nobody asks anything. */
+  /** The arbitrary for queries, or null if clients send no queries. */
   readonly queries: fc.Arbitrary<unknown> | null;
   readonly replicas: number;
   readonly families: readonly FaultFamily[];
-  /** In place of random faults; null: none was given. */
+  /** The user's scenario, to run instead of random faults. Null if none was given. */
   readonly scenario: Scenario | null;
 }
 
-/** More than clients get through in the time. */
+/** The number of steps to generate, which is more than the clients can complete in one run. */
 const STEPS = 400;
-/** Of all commands together, with which a cluster takes about a second: each replica writes them, and sends them on. */
+/**
+ * The maximum total size of a trial's commands. A cluster needs about a second to write and replicate this
+ * much.
+ */
 const STEPS_BYTES = 8 * 1024 * 1024;
 const STEPS_LEAST = 4;
 const QUERIES_PER_MILLE = 250;
 
-/** All of it follows from the seed. */
+/** Generates a cluster trial deterministically from the seed. */
 export function drawTrial(search: ClusterSearch, seed: number): ClusterTrial {
   const random = SimulatedRandom.fromSeed(seed).stream('trial');
   const { commands, queries } = search;
@@ -51,12 +54,18 @@ function asManyAsFit({ codec }: Subject, commands: readonly unknown[]): readonly
   return tooMany === -1 ? commands : commands.slice(0, Math.max(STEPS_LEAST, tooMany));
 }
 
-/** Fewer than three replicas cannot do without the disk of one. */
+/**
+ * Returns the kinds of fault that the cluster can tolerate. A cluster of fewer than three replicas cannot
+ * survive a wiped disk.
+ */
 function borne({ families, replicas }: ClusterSearch): readonly FaultFamily[] {
   return replicas < 3 ? families.filter((family) => family !== 'wipe') : families;
 }
 
-/** Leaves out faults and clients' calls as long as the same kind of thing goes wrong. */
+/**
+ * Shrinks a failing trial by removing faults and client calls for as long as the same kind of failure still
+ * occurs.
+ */
 export async function reduce(
   subject: Subject,
   found: ClusterOutcome,
@@ -92,7 +101,10 @@ function* smallerThan(trial: ClusterTrial): Generator<ClusterTrial> {
   }
 }
 
-/** Short, with many snapshots: restarted replicas are restored, and those that lag get one from the leader. */
+/**
+ * Returns a short scenario with frequent snapshots, so that restarted replicas restore a snapshot and lagging
+ * replicas receive one from the leader.
+ */
 function usualScenario(replicas: number): Scenario {
   const text = `
 duration: 3s

@@ -1,12 +1,15 @@
 import type { CommandCodec } from '../../src/node/state-machine.ts';
 
-/** A command of the user's, under a number by which the lab knows it wherever it turns up. */
+/** A user's command, tagged with an operation number that identifies it in the log. */
 export interface SentCommand {
   readonly operation: number;
   readonly command: unknown;
 }
 
-/** The number stands before the user's own bytes, so any command of any codec can be told from an equal one. */
+/**
+ * Wraps a codec so that the operation number precedes the user's encoded command. This distinguishes equal
+ * commands, whatever the codec.
+ */
 export function sentCommandCodec(codec: CommandCodec<unknown>): CommandCodec<SentCommand> {
   return {
     encode({ operation, command }) {

@@ -5,8 +5,9 @@ import { fail } from './fault.ts';
 const PENDING = Symbol('pending');
 
 /**
- * What a promise of the user's code came to. Node runs all that follows from code alone before its next immediate; whatever takes
- * longer waits for the real world, where no run can be repeated.
+ * Awaits a promise from the user's code, and reports a bug if it does not settle promptly. Node finishes all
+ * promise callbacks before the next `setImmediate`, so a promise that takes longer is waiting for real I/O or
+ * timers, which makes runs unrepeatable.
  */
 export async function settled<T>(value: T | PromiseLike<T>, call: string): Promise<T> {
   if (!isPromiseLike(value)) return value;
@@ -15,7 +16,10 @@ export async function settled<T>(value: T | PromiseLike<T>, call: string): Promi
   });
   const outcome = await Promise.race([value, later]);
   if (outcome === PENDING) {
-    fail('waits', `${call} waits for the real world: a timer, a disk, the network or another thread`);
+    fail(
+      'waits',
+      `${call} waits for something outside the simulation: a timer, a disk, the network or another thread`,
+    );
   }
   return outcome;
 }

@@ -1,6 +1,9 @@
 import type { FaultKind } from './fault.ts';
 
-/** A state machine does not do what a cluster needs of it. The message tells what is wrong, and how to see it again. */
+/**
+ * Thrown by `underFaults` when a state machine violates a requirement for replication. The message describes
+ * the bug and how to reproduce it.
+ */
 export class StateMachineAtFault extends Error {
   readonly code = 'KONTIKI_STATE_MACHINE_AT_FAULT';
   readonly kind: FaultKind;

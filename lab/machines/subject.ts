@@ -9,7 +9,7 @@ import { print } from './print.ts';
 import type { Surroundings } from './surroundings.ts';
 import { within } from './surroundings.ts';
 
-/** A state machine as the lab handles it, whatever its types are. */
+/** The user's state machine with its command, query and result types erased. */
 export interface Handled {
   apply(command: unknown, meta: { readonly index: number; readonly term: number }): unknown;
   query(query: unknown): unknown;
@@ -17,11 +17,14 @@ export interface Handled {
   restore?(chunks: AsyncIterable<Uint8Array>): unknown;
 }
 
-/** What is tried: how to make one, and what has to hold of it. */
+/** The state machine under test: how to create instances of it, and which properties they must satisfy. */
 export class Subject {
   readonly codec: CommandCodec<unknown>;
   readonly #options: UnderFaultsOptions<AnyStateMachine>;
-  /** When one was made, its number, how many snapshots it wrote: no replica has to agree on those. */
+  /**
+   * The fields that may differ between replicas, such as a creation time, an instance number or a count of
+   * snapshots written.
+   */
   readonly #ownFields = new Set<string>();
   #outside: Outside | null = null;
 
@@ -37,7 +40,7 @@ export class Subject {
     if (typeof apply === 'function' && typeof query === 'function') return machine as Handled;
     const found = isPromiseLike(machine) ? 'a promise' : shown(machine);
     throw new InvalidOptions([
-      `stateMachine: expected to get an object with apply() and query(), found ${found}`,
+      `stateMachine: expected the function to return an object with apply() and query(), found ${found}`,
     ]);
   }
 
@@ -45,17 +48,21 @@ export class Subject {
     return (this.#options.model?.() as { apply(command: unknown): unknown } | undefined) ?? null;
   }
 
-  /** What all state machines share, however many are made. */
+  /** The state that all instances of the state machine share. */
   get outside(): Outside {
-    if (this.#outside === null) throw new Error('two new state machines were not compared yet');
+    if (this.#outside === null)
+      throw new Error('the external state is unknown until two new instances have been compared');
     return this.#outside;
   }
 
-  /** Fields in which these two differ need not be equal from now on. */
+  /**
+   * Compares two new instances. Objects that they share are tracked as external state, and fields in which
+   * they differ are ignored in later comparisons.
+   */
   compareNew(one: Handled, other: Handled): void {
     if (one === other) {
       throw new TypeError(
-        'stateMachine: it gave the same object twice; each replica, and each start of one, needs its own',
+        'stateMachine: the function returned the same object twice; it must create a new instance for each replica and each restart',
       );
     }
     this.#outside = new Outside(one, other);
@@ -64,18 +71,22 @@ export class Subject {
     for (const [name, text] of this.stateOf(one)) if (others.get(name) !== text) this.setAside(name);
   }
 
-  /** This field tells something of one replica, and need not be equal any more. @returns false for what `state` gives. */
+  /**
+   * Excludes a replica-specific field from later comparisons.
+   *
+   * @returns False if the `state` option is set, in which case nothing is excluded.
+   */
   setAside(field: string): boolean {
     if (this.#options.state !== undefined) return false;
     this.#ownFields.add(field);
     return true;
   }
 
-  /** By the names of its fields. */
+  /** Returns the comparable state of an instance as text, keyed by field name. */
   stateOf(machine: Handled, toText: (value: unknown) => string = print): ReadonlyMap<string, string> {
     const { state } = this.#options;
     if (state !== undefined)
-      return new Map([['what `state` gives', toText(state(machine as AnyStateMachine))]]);
+      return new Map([['the result of `state`', toText(state(machine as AnyStateMachine))]]);
     const fields = Object.entries(machine).filter(
       ([name, value]) =>
         value !== undefined && typeof value !== 'function' && !this.#ownFields.has(`\`${name}\``),
@@ -83,7 +94,9 @@ export class Subject {
     return new Map(fields.map(([name, value]) => [`\`${name}\``, toText(value)]));
   }
 
-  /** null when the invariant holds, else what is said of it. */
+  /**
+   * Evaluates the user's invariant. Returns null if it holds, or else a message that describes the violation.
+   */
   broken(machine: Handled): string | null {
     const { invariant } = this.#options;
     if (invariant === undefined) return null;
@@ -94,7 +107,7 @@ export class Subject {
       return `the invariant is broken: ${error instanceof Error ? error.message : String(error)}`;
     }
     if (isPromiseLike(answer)) {
-      throw new TypeError('invariant: it gave a promise, and has to say at once whether it holds');
+      throw new TypeError('invariant: the function returned a promise, but must be synchronous');
     }
     return answer === false ? 'the invariant is broken' : null;
   }

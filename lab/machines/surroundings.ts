@@ -1,29 +1,36 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 
-/** What a state machine finds around it where it asks for time or chance. */
+/** The simulated clock, randomness and timers that one state machine instance sees. */
 export interface Surroundings {
-  /** Milliseconds since the Unix epoch. */
+  /** Returns the time in milliseconds since the Unix epoch. */
   readonly now: () => number;
-  /** From 0 up to, and without, 1. */
+  /** Returns a random number in [0, 1). */
   readonly chance: () => number;
-  /** Called at each use, with its name and the line of the program that asked. */
+  /**
+   * Called on each use of the clock or of randomness, with the name of the function and the caller's source
+   * location.
+   */
   readonly onUse: (what: string, where: string) => void;
-  /** Gets what is to be called later, and then the real timer calls nothing. null: it does, as always. */
+  /**
+   * Returns a function that captures timer callbacks instead of scheduling them, or null if timers should run
+   * normally.
+   */
   readonly later?: () => ((timer: Later) => void) | null;
 }
 
-/** What a state machine set a timer for. */
+/** A timer callback that a state machine scheduled, captured so that the test can run it. */
 export interface Later {
-  /** The line that set it. */
+  /** The source location of the call that set the timer. */
   readonly where: string;
-  /** Does nothing once the timer was cleared. */
+  /** Runs the callback, unless the timer has been cleared. */
   readonly run: () => unknown;
 }
 
 /**
- * While state machines are tried, `Date`, `Math.random` and what else tells time or chance belong to the replica that asks:
- * each has a clock and a stream of its own, so a run can be repeated, and two replicas never agree by accident. Code that is
- * not called by `within`, the test runner's included, gets the real ones all along.
+ * The environment of the state machine instance that is currently running. During a test, `Date`,
+ * `Math.random` and the other sources of time and randomness use this environment. Each instance has its own
+ * clock and random stream, so runs are repeatable and two replicas never agree by accident. Code that runs
+ * outside `withEnvironment`, including the test runner, still gets the real implementations.
  */
 const current = new AsyncLocalStorage<Surroundings>();
 
@@ -31,7 +38,10 @@ export function within<T>(surroundings: Surroundings, call: () => T): T {
   return current.run(surroundings, call);
 }
 
-/** Until the returned function is called; several runs may be at it. Whatever was there before, fake timers too, is there again then. */
+/**
+ * Intercepts the global sources of time and randomness until the returned function is called. Calls may
+ * overlap: the last release restores the previous globals, including any fake timers.
+ */
 export function takeOverTimeAndChance(): () => void {
   if (users === 0) giveBack = replace();
   users += 1;
@@ -50,7 +60,8 @@ let giveBack = (): void => {};
 function replace(): () => void {
   const before = { Date: globalThis.Date, random: Math.random };
   const [clock, ids] = [performance.now.bind(performance), crypto.randomUUID.bind(crypto)];
-  // Both are methods of their prototypes, unless somebody has put others in front.
+  // Both functions normally live on a prototype. Save any own property that overrides them, so that it can be
+  // restored.
   const own = [
     [performance, 'now', Object.getOwnPropertyDescriptor(performance, 'now')],
     [crypto, 'randomUUID', Object.getOwnPropertyDescriptor(crypto, 'randomUUID')],
@@ -78,7 +89,10 @@ function replace(): () => void {
   };
 }
 
-/** What `answer` says for whoever is within surroundings; undefined for everybody else. */
+/**
+ * Returns the result of `answer` for the current environment, or undefined if the caller is not running in
+ * one.
+ */
 function asked<T>(what: string, answer: (surroundings: Surroundings) => T): T | undefined {
   const surroundings = current.getStore();
   if (surroundings === undefined) return undefined;
@@ -109,7 +123,7 @@ const SETTERS = ['setTimeout', 'setInterval', 'setImmediate'] as const;
 const CLEARERS = ['clearTimeout', 'clearInterval', 'clearImmediate'] as const;
 
 interface Handles {
-  /** A real one, of a timer that does nothing. */
+  /** Returns the handle of a real timer that does nothing. */
   readonly nothing: () => object;
   readonly cleared: WeakSet<object>;
 }
@@ -143,11 +157,11 @@ function uuidOf({ chance }: Surroundings): ReturnType<typeof crypto.randomUUID> 
   return `${digits(8)}-${digits(4)}-4${digits(3)}-8${digits(3)}-${digits(12)}`;
 }
 
-/** The first line of a stack that is neither this file's nor Node's own. */
+/** Returns the first stack frame that is neither in this file nor in Node itself. */
 function callerOf(stack = ''): string {
   const lines = stack.split('\n').slice(1);
   const caller = lines.find((line) => !line.includes(ownFile) && !/\((node:|<anonymous>)/.test(line));
-  return caller?.trim().replace(/^at /, '') ?? 'an unknown place';
+  return caller?.trim().replace(/^at /, '') ?? 'an unknown location';
 }
 
 const ownFile = import.meta.url.replace(/\?.*$/, '').replace(/^file:\/\//, '');

@@ -5,7 +5,11 @@ import { printInOrder } from './print.ts';
 import { firstDifference, otherAnswer, otherState, type Reference } from './reference.ts';
 import type { Subject } from './subject.ts';
 
-/** Snapshots, in the middle of it all. @throws FaultFound */
+/**
+ * Checks `snapshot` and `restore` with a snapshot taken partway through the command sequence.
+ *
+ * @throws FaultFound if a check fails.
+ */
 export async function survives(
   subject: Subject,
   reference: Reference,
@@ -26,7 +30,7 @@ class SnapshotTrial {
   readonly #reference: Reference;
   readonly #cut: number;
   readonly #queries: readonly unknown[];
-  /** After all commands, with no snapshot in between. */
+  /** An instance that has applied all commands without taking a snapshot, created on first use. */
   #last: Promise<Life> | null = null;
 
   constructor(subject: Subject, reference: Reference, cut: number, queries: readonly unknown[]) {
@@ -46,26 +50,31 @@ class SnapshotTrial {
     return life;
   }
 
-  /** What a state machine only counts is its own affair. @param writer - has written a snapshot. */
+  /**
+   * Checks that taking a snapshot does not change later behaviour. Fields that change without affecting
+   * behaviour, such as a snapshot counter, are ignored from then on.
+   *
+   * @param writer - An instance that has taken a snapshot.
+   */
   async changesNothing(there: Life, writer: Life): Promise<void> {
     const field = this.#otherField(there, writer);
     const after = await this.live(1, this.#cut);
     await after.snapshot()();
     const differs = await this.#goesOn(after);
     if (differs !== null)
-      fail('snapshot-changes', `snapshot() changes ${field ?? 'the state'}: then ${differs}`);
+      fail('snapshot-changes', `snapshot() changes ${field ?? 'the state'}: afterwards, ${differs}`);
     this.#setAside(there, writer);
   }
 
   async bringsBack(there: Life, content: Uint8Array): Promise<void> {
     const fresh = new Life(this.#subject, 6);
     await fresh.restore(content, this.#cut);
-    // Whoever waits for something else gives it the time to read on.
+    // Read the flag now, because any further await would let a restore that was not awaited continue reading.
     const { hasReadAll } = fresh;
     if (hasReadAll && this.#otherField(there, fresh) !== null) {
       const another = new Life(this.#subject, 7);
       await another.restore(content, this.#cut);
-      // When it was restored, for example.
+      // Ignore fields that differ between two restored instances, such as the time of the restore.
       this.#setAside(fresh, another);
     }
     const field = this.#otherField(there, fresh);
@@ -77,19 +86,24 @@ class SnapshotTrial {
     if (!hasReadAll) {
       fail(
         'snapshot-forgets',
-        `restore() was done before it had read the whole of ${this.#at}: read all chunks, and await whatever reads them`,
+        `restore() finished before it had read all of ${this.#at}: read every chunk, and await the code that reads them`,
       );
     }
     if (field === null && reordered !== null) {
       const follows =
-        forgotten === null ? `apply() goes by that order: ${differs}` : `${forgotten} is not the same`;
-      fail('snapshot-reordered', `${this.#at} brings ${reordered} back in another order, and ${follows}`);
+        forgotten === null ? `apply() depends on that order: ${differs}` : `${forgotten} differs`;
+      fail('snapshot-reordered', `${this.#at} restores ${reordered} in a different order, and ${follows}`);
     }
-    const then = differs === null ? form : `: ${forgotten === null ? '' : 'then '}${differs}`;
-    fail('snapshot-forgets', `${this.#at} does not bring ${forgotten ?? 'everything'} back${then}`);
+    const then = differs === null ? form : `: ${forgotten === null ? '' : 'afterwards, '}${differs}`;
+    fail('snapshot-forgets', `${this.#at} does not restore ${forgotten ?? 'the entire state'}${then}`);
   }
 
-  /** @param writer - writes one more, which is read after the commands that follow. */
+  /**
+   * Checks that a snapshot contains the state at the time of the `snapshot` call, even if it is read later.
+   *
+   * @param writer - Takes another snapshot, which is read only after the remaining commands have been
+   *   applied.
+   */
   async isOfItsMoment(there: Life, writer: Life, content: Uint8Array): Promise<void> {
     const readLate = writer.snapshot();
     for (const bytes of this.#reference.commands.slice(this.#cut)) await writer.attempt(bytes);
@@ -101,18 +115,18 @@ class SnapshotTrial {
     if (mixed === null) return;
     fail(
       'snapshot-late',
-      `${this.#at} shows what later commands changed, as it is read later (${mixed}). Copy the state in snapshot() itself, before anything is read`,
+      `${this.#at} includes changes from later commands if it is read late (${mixed}). Copy the state in snapshot() itself, before any chunk is read`,
     );
   }
 
   async replacesAll(there: Life, content: Uint8Array): Promise<void> {
     const used = await this.live(8);
-    // What it remembers of its answers has to go too.
+    // Run the queries first, because `restore` must also discard cached query results.
     for (const query of this.#queries) await used.query(query);
     await used.restore(content, this.#cut);
     const kept = await this.#otherWays(there, used);
     if (kept !== null) {
-      fail('restore-keeps', `restore() leaves something of the state that it replaces: ${kept}`);
+      fail('restore-keeps', `restore() keeps part of the previous state: ${kept}`);
     }
   }
 
@@ -121,13 +135,16 @@ class SnapshotTrial {
     return state ?? this.#goesOn(restored);
   }
 
-  /** How it fares with the rest of the commands; null: as if nothing had happened. */
+  /**
+   * Applies the commands after the snapshot and describes the first difference from the reference run.
+   * Returns null if there is none.
+   */
   async #goesOn(life: Life): Promise<string | null> {
     const differs = await firstDifference(this.#subject, life, this.#reference, this.#cut);
     if (differs !== null) return differs;
     this.#last ??= this.live(1);
     const answer = await otherAnswer(this.#subject, [await this.#last, life], this.#queries);
-    return answer === null ? null : `in the end ${answer} is not the same`;
+    return answer === null ? null : `${answer} differs at the end`;
   }
 
   #otherField(one: Life, other: Life, toText?: (value: unknown) => string): string | null {
@@ -141,7 +158,7 @@ class SnapshotTrial {
 
   #inBothForms(field: string, there: Life, fresh: Life): string {
     const [was, is] = [there, fresh].map(({ machine }) => inShort(this.#subject.stateOf(machine).get(field)));
-    return `: it was ${was}, and is ${is}. If that means the same, say by the option \`state\` what has to be equal`;
+    return `: it was ${was}, but is now ${is}. If these are equivalent, use the \`state\` option to select what must be equal`;
   }
 }
 

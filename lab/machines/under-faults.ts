@@ -15,22 +15,29 @@ import { takeOverTimeAndChance } from './surroundings.ts';
 
 const TIME_MS = 4_000;
 const SEQUENCES = 200;
-/** Of the time; what is left is for making a failure small. */
+/**
+ * The `_UNTIL` constants are the deadlines of the phases, as fractions of the time budget. The time after the
+ * cluster phase is reserved for shrinking a failure.
+ */
 const ALONE_UNTIL = 0.3;
-/** However slow the machine is, or the user's code: what the first cluster tried until then is judged. */
+/**
+ * The first cluster stops its clients and faults at this deadline and is checked as far as it got, however
+ * slow the host or the user's code is.
+ */
 const FIRST_CLUSTER_UNTIL = 0.6;
 const CLUSTERS_UNTIL = 0.8;
 const SMALLER_UNTIL = 0.95;
-/** Of those that clients asked, when what a cluster shows is tried alone. */
+/** The number of client queries to reuse when a cluster failure is retried on a standalone state machine. */
 const QUERIES_AGAIN = 5;
 
 /**
- * Tries a state machine: first alone, with random sequences of commands, where most mistakes show within milliseconds; then as the
- * replicated state machine of simulated clusters whose replicas crash, pause, are cut off and lose their disks. A failure is
- * made as small as it gets.
+ * Tests a state machine in two phases. It first runs standalone on random command sequences, which exposes
+ * most bugs within milliseconds. It then runs as the replicated state machine of simulated clusters whose
+ * replicas crash, pause, are partitioned and lose their disks. A failure is shrunk to the smallest case
+ * found.
  *
- * @returns what was tried, if nothing is wrong.
- * @throws StateMachineAtFault
+ * @returns Statistics of the test, if it finds no bug.
+ * @throws StateMachineAtFault if it finds a bug.
  */
 export async function underFaults<Machine extends AnyStateMachine>(
   options: UnderFaultsOptions<Machine>,
@@ -82,7 +89,7 @@ class Trials {
 
   async #searchAlone(seed: number, path?: string): Promise<void> {
     const first = firstTrial(this.#alone, seed);
-    // However long it takes: what was never tried alone has not shown that it holds.
+    // The first trial ignores the time budget, because a test that ran no standalone trial proves nothing.
     const fault = path === undefined ? await faultOf(this.#subject, first) : null;
     const { found: smallest, sequences } = await searchAlone(this.#alone, {
       seed,
@@ -102,7 +109,7 @@ class Trials {
   async #searchClusters(): Promise<void> {
     const { runs = Number.POSITIVE_INFINITY } = this.#options;
     let longestMs = 0;
-    // However busy the machine is, what was tried in no cluster has not shown that it holds.
+    // Always run at least one cluster, however busy the host is, because a test without one proves nothing.
     while (this.#tried.clusters < runs && (this.#tried.clusters === 0 || this.#left(CLUSTERS_UNTIL) > 0)) {
       const beganAt = realNow();
       await this.#tryOne((this.#seed + this.#tried.clusters) % SEEDS);
@@ -129,7 +136,7 @@ class Trials {
     if (outcome.fault !== null) await this.#explain(outcome);
   }
 
-  /** The smallest thing that shows it, without a cluster if there is one. */
+  /** Shrinks a cluster failure and throws it. A reproduction without a cluster is preferred if one exists. */
   async #explain(first: ClusterOutcome): Promise<never> {
     const { commands } = first;
     const asked = first.trial.steps.filter(({ kind }) => kind === 'query').map(({ value }) => value);
@@ -142,7 +149,7 @@ class Trials {
       examples: cuts.map((cut) => ({ commands, cut, queries })),
     });
     if (found !== null) {
-      // Its path leads through a run of the cluster.
+      // The commands came from a cluster run, so the replay string must refer to that run.
       const text = describeAlone(
         found,
         this.#tried,
@@ -154,7 +161,9 @@ class Trials {
     throw new StateMachineAtFault(describeInCluster(smallest, this.#tried), first.fault?.kind ?? 'stopped');
   }
 
-  /** Milliseconds until this part of the time is over; 0 when it is. */
+  /**
+   * Returns the milliseconds left until this fraction of the time budget is used up, or 0 if it already is.
+   */
   #left(share: number): number {
     const { timeMs = TIME_MS } = this.#options;
     return Math.max(0, Math.floor(this.#beganAt + timeMs * share - realNow()));
@@ -162,5 +171,5 @@ class Trials {
 }
 
 const SEEDS = 2 ** 31;
-/** Of the first example, as fast-check counts. */
+/** The fast-check counterexample path of the first example. */
 const FIRST_PATH = '0';

@@ -14,11 +14,11 @@ const storages = [
   { backend: 'level', codec: 'gzip', shards: 2, seed: 4 },
 ] as const;
 
-describe('a storage in a directory', () => {
+describe('certification of the file storage', () => {
   it.each(storages)(
-    'is clean after every power cut, and says what one damage took: $backend, $codec, $shards shards',
+    'recovers cleanly from every power loss and reports every loss from damage: $backend, $codec, $shards shards',
     async ({ seed, ...options }) => {
-      // The smallest segments, so that floors take some away.
+      // Use the smallest segments, so that compaction deletes some of them.
       const factory: StorageFactory = (doors) =>
         fileStorage({ directory: '/data', segmentBytes: 512, doors, ...options });
       const result = await certify(factory, {
@@ -33,7 +33,8 @@ describe('a storage in a directory', () => {
       expect(result.damages.states).toBeGreaterThanOrEqual(DAMAGED_STATES);
       expect(result.crashes.completeMoments).toBeGreaterThan(result.crashes.moments / 2);
       const { verdicts, inVain } = result.damages;
-      // Changed bytes of a segment may be those of a block that the mark did not know yet, dead as the others are.
+      // Unnecessary reports are allowed only for segments: the damaged bytes could belong to a block that is
+      // newer than the durability watermark, even if all other blocks are obsolete.
       for (const path of Object.keys(inVain)) expect(path).toMatch(/\.blocks$/);
       const countTold = (kind: DamageKind): number => {
         const ofKind = Object.entries(verdicts[kind] ?? {});
@@ -41,12 +42,13 @@ describe('a storage in a directory', () => {
       };
       expect(countTold('flipped bit')).toBeGreaterThan(100);
       expect(verdicts['flipped bit']?.clean).toBeGreaterThan(100);
-      // What cannot be opened at all is put aside, every time; and never a database, whose log is repaired by others.
+      // A storage that cannot be opened is always quarantined. A corrupt database never is, because peers can
+      // repair its log.
       const all = Object.values(verdicts);
       expect(all.some((ofKind) => 'refused' in ofKind || 'failed' in ofKind)).toBe(false);
       expect(all.reduce((sum, ofKind) => sum + (ofKind['put aside'] ?? 0), 0)).toBeGreaterThan(10);
       const isLevel = options.backend === 'level';
-      // Segments that are indexed are believed until they are read.
+      // Indexed segments are not verified on open, so damage in them is detected only on read.
       expect(result.damages.foundByReading > 0).toBe(!isLevel);
       expect(Object.keys(verdicts['a corrupt database'] ?? {})).toEqual(isLevel ? ['lost tail'] : []);
       expect(countTold('records vanished') > 10).toBe(isLevel);
@@ -55,16 +57,16 @@ describe('a storage in a directory', () => {
     300_000,
   );
 
-  it('is clean after every power cut while entries are moved out of old files', async () => {
+  it('recovers cleanly from every power loss while entries are moved out of old segment files', async () => {
     const result = await certifyOldFiles({ crashStates: runs(100), damagedStates: 0 });
     expect(result.failure, formatCertification(result)).toBeNull();
   });
 
-  it('is judged the same by the same seed, and in other states by another', async () => {
+  it('gives the same report for the same seed, and a different report for another seed', async () => {
     const tell = async (seed: number): Promise<string> => {
       const factory: StorageFactory = (doors) => fileStorage({ directory: '/data', doors });
       const result = await certify(factory, { seed, crashStates: 300, damagedStates: 300 });
-      // Its segments are large enough for zeros to be written ahead.
+      // The default segments are large enough that this also covers preallocation with zeros.
       expect(result.failure).toBeNull();
       return formatCertification(result);
     };

@@ -11,13 +11,13 @@ import type { Disk } from '../../../src/doors/disk.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 
-/** `name=content` of every file, and `name/` of every folder. */
+/** Formats an image as `name=content` for each file and `name/` for each folder. */
 function told({ folders, files }: Image): string {
   const contents = [...files].map(([path, content]) => `${path.slice(1)}=${Buffer.from(content).toString()}`);
   return [...folders.map((path) => `${path.slice(1)}/`), ...contents].join(' ');
 }
 
-/** What a power cut may leave after the work, each once, sorted. */
+/** Returns the distinct disk states that a power loss could leave after `work`, sorted. */
 async function leftAfter(work: (disk: Disk) => Promise<void>, statesMax = 1000): Promise<string[]> {
   const medium = new Medium(emptyImage);
   await work(mediumDisk(medium, new Process()));
@@ -34,12 +34,12 @@ async function durableFile(disk: Disk, path: string, content: string): Promise<v
   await disk.syncDirectory('/');
 }
 
-describe('what a power cut may leave', () => {
-  it('is all that was synced, and nothing else once everything was', async () => {
+describe('crash states after power loss', () => {
+  it('a fully synced disk has exactly one state', async () => {
     expect(await leftAfter((disk) => durableFile(disk, '/a', 'one'))).toEqual(['a=one']);
   });
 
-  it('of a synced file in a folder that was not is the file, or none', async () => {
+  it('a synced file in an unsynced folder is either complete or absent', async () => {
     const left = await leftAfter(async (disk) => {
       const file = await disk.open('/a', { create: true });
       await file.write(0, bytes('one'));
@@ -48,7 +48,7 @@ describe('what a power cut may leave', () => {
     expect(left).toEqual(['', 'a=one']);
   });
 
-  it('of two unsynced writes is either, both or none: they reach the disk in any order', async () => {
+  it('any subset of two unsynced writes may survive, because they reach the disk in any order', async () => {
     const left = await leftAfter(async (disk) => {
       await durableFile(disk, '/a', 'oooo');
       const file = await disk.open('/a');
@@ -58,7 +58,7 @@ describe('what a power cut may leave', () => {
     expect(left).toEqual(['a=XooY', 'a=Xooo', 'a=oooY', 'a=oooo']);
   });
 
-  it('covers in a sync what was written before it was called', async () => {
+  it('a sync covers only the writes issued before it was called', async () => {
     const left = await leftAfter(async (disk) => {
       await durableFile(disk, '/a', 'oooo');
       const file = await disk.open('/a');
@@ -70,7 +70,7 @@ describe('what a power cut may leave', () => {
     expect(left).toEqual(['a=XooY', 'a=Xooo']);
   });
 
-  it('of a rename without a sync of its folder is the old file or the new one, whole', async () => {
+  it('a rename without a folder sync leaves either the complete old file or the complete new one', async () => {
     const left = await leftAfter(async (disk) => {
       await durableFile(disk, '/a', 'old');
       await durableFile(disk, '/a~', 'new');
@@ -79,7 +79,7 @@ describe('what a power cut may leave', () => {
     expect(left).toEqual(['a=new', 'a=old a~=new']);
   });
 
-  it('of a rename before a sync of the file is the new name with whatever arrived', async () => {
+  it('a rename before the file is synced leaves the new name with possibly partial content', async () => {
     const left = await leftAfter(async (disk) => {
       await durableFile(disk, '/a', 'old');
       const file = await disk.open('/a~', { create: true });
@@ -90,7 +90,7 @@ describe('what a power cut may leave', () => {
     expect(left).toEqual(['a=', 'a=\0\0\0', 'a=n', 'a=ne', 'a=new']);
   });
 
-  it('of changes of names in one folder is any of them, also a later without an earlier', async () => {
+  it('any subset of the changes in one folder may survive, including a later one without an earlier one', async () => {
     const left = await leftAfter(async (disk) => {
       await durableFile(disk, '/a', '1');
       await durableFile(disk, '/b', '2');
@@ -100,7 +100,7 @@ describe('what a power cut may leave', () => {
     expect(left).toEqual(['', 'a=1', 'a=1 b=2', 'b=2']);
   });
 
-  it('loses with a folder all that is in it', async () => {
+  it('a folder that is lost takes all its files with it', async () => {
     const left = await leftAfter(async (disk) => {
       await disk.makeDirectory('/folder');
       const file = await disk.open('/folder/a', { create: true });
@@ -111,7 +111,7 @@ describe('what a power cut may leave', () => {
     expect(left).toEqual(['', 'folder/ folder/a=1']);
   });
 
-  it('of too much to try is a sample, with nothing kept and with all', async () => {
+  it('too many states are sampled, including the states with no change and with all changes kept', async () => {
     const left = await leftAfter(async (disk) => {
       for (let number = 0; number < 12; number += 1) {
         await disk.makeDirectory(`/${number}`);
@@ -124,7 +124,7 @@ describe('what a power cut may leave', () => {
     expect(left.filter((one) => one.split('=').length === 13)).toHaveLength(1);
   });
 
-  it('of a database is a prefix of its unsynced batches after the last that was synced', async () => {
+  it('a database keeps its synced batches and a prefix of the later ones', async () => {
     const medium = new Medium(emptyImage);
     const process = new Process();
     await mediumDisk(medium, process).makeDirectory('/db');
@@ -140,7 +140,7 @@ describe('what a power cut may leave', () => {
     expect(new Set(states.map(({ image }) => imageKey(image))).size).toBe(3);
   });
 
-  it('is told for people', async () => {
+  it('each state has a human-readable description', async () => {
     const medium = new Medium(emptyImage);
     const disk = mediumDisk(medium, new Process());
     await durableFile(disk, '/a', 'oooo');

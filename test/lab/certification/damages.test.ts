@@ -16,7 +16,7 @@ const put = (key: string, value: string) => ({ key, value: Buffer.from(value) })
 const database = (...batches: { key: string; value: Uint8Array | null }[][]): Image['databases'] =>
   new Map([['/db', { batches, opens: true }]]);
 
-/** What a program reads in the damaged database. */
+/** Returns the content that a program would read from the damaged database. */
 function read({ image }: Damage): string {
   const damaged = image.databases.get('/db');
   if (damaged?.opens !== true) return 'does not open';
@@ -24,8 +24,8 @@ function read({ image }: Damage): string {
   return entries.map(({ key, value }) => `${Buffer.from(key)}=${Buffer.from(value)}`).join(' ');
 }
 
-describe('one damage', () => {
-  it('of a file is each bit of it, and nothing else of the disk', () => {
+describe('generated damages', () => {
+  it('flip each bit of each small file in turn, and leave the rest of the disk unchanged', () => {
     const image = imageOf({ '/a': 'ab', '/b': 'c' });
     const damages = flips(image, random()).map((make) => make());
     expect(damages).toHaveLength(24);
@@ -36,7 +36,7 @@ describe('one damage', () => {
     expect(image.files.get('/a')).toEqual(Buffer.from('ab'));
   });
 
-  it('of a long file is one bit of each byte that is not zero, and some of the others', () => {
+  it('flip one bit in every non-zero byte of a large file, and in a sample of the other bytes', () => {
     const long = imageOf({ '/a': `${'\0'.repeat(20_000)}end` });
     const damages = flips(long, random()).map((make) => make());
     expect(damages.length).toBeGreaterThan(400);
@@ -45,7 +45,7 @@ describe('one damage', () => {
     }
   });
 
-  it('of a file is its absence, its sectors as zeros, and its end cut off', () => {
+  it('delete a file, zero it or its sectors, and truncate it', () => {
     const image = imageOf({ '/a': 'x'.repeat(600) });
     expect(missingFiles(image).map(({ image: { files } }) => files.size)).toEqual([0]);
     const told = largeDamages(image, random()).map(({ what }) => what);
@@ -60,13 +60,13 @@ describe('one damage', () => {
     ]);
   });
 
-  it('of a database is what LevelDB was seen to do', () => {
+  it('reproduce the database corruptions that were observed in LevelDB', () => {
     const batches = database([put('a', '1')], [put('b', '2')], [put('a', '3')], [{ key: 'b', value: null }]);
     const damages = largeDamages(imageOf({}, batches), random());
     const of = (kind: string): string[] => damages.filter((one) => one.kind === kind).map(read);
     expect(of('an empty database')).toEqual(['']);
     expect(of('a corrupt database')).toEqual(['does not open']);
-    // Of deletes and overwrites that vanish, what was before them is back.
+    // When a delete or an overwrite vanishes, the previous value reappears.
     expect(of('records vanished')).toEqual([
       ...['a=3', 'a=3', '', ''],
       ...['a=3', 'a=1', 'a=1'],

@@ -25,7 +25,7 @@ const entry = (index: number, term: number, text = `${index}`): Entry => ({
   payload: Buffer.from(text),
 });
 const vote = { id: 'n2', incarnation: '0123456789abcdef' };
-/** Voted in term 2, holds 1:1 2:1 3:2 4:2. */
+/** The acknowledged log: a vote in term 2, and the entries 1:1 2:1 3:2 4:2 (index:term). */
 const told: LogState = {
   hardState: { term: 2, votedFor: vote },
   floor: emptyLog.floor,
@@ -38,7 +38,7 @@ const expectation: Expectation = {
   boot: 3,
   clusterIds: [cluster],
 };
-/** Entry 5 is under way, with a later term. */
+/** The expectation while a write of entry 5, with a higher term, is pending. */
 const underWay = submitted(expectation, orders, {
   writeId: { boot: 1, sequence: 1 },
   hardState: { term: 3, votedFor: null },
@@ -75,29 +75,40 @@ const damage = (of: Partial<LogDamage>): LogDamage => ({
 
 const other = { incarnation: '00000000000000f2' };
 const aside = { putAside: { directory: '/data/damaged-1', why: 'both files are missing' } };
-/** Refused, and then put aside, with this in its place. */
+/**
+ * Builds the result for a storage that refused to open, was quarantined, and was replaced by `replacement`.
+ */
 const replacedBy = (replacement: Look): Look => ({ ...refused, replacement });
 
-describe('a state that a power cut left is wrong', () => {
+describe('the recovery check after power loss', () => {
   const wrongs: [string, Look][] = [
-    ['when it does not open', refused],
-    ['when an acknowledged entry is gone', look(until(3))],
-    ['when there is an entry that nobody wrote', look({ ...told, entries: [...told.entries, entry(5, 2)] })],
-    ['when an entry has other bytes', look({ ...told, entries: [...until(3).entries, entry(4, 2, 'x')] })],
-    ['when the vote is gone', look({ ...told, hardState: { term: 2, votedFor: null } })],
-    ['when the term is an earlier one', look({ ...told, hardState: { term: 1, votedFor: vote } })],
-    ['when it is said to be damaged though all is there', look(told, { damage: damage({}) })],
-    ['when its boot was told before', look(told, {}, { boot: 3 })],
-    ['when it is another storage', look(told, {}, { incarnation: '00000000000000f2' })],
-    ['when it forgot its cluster', look(told, {}, { clusterId: null })],
-    ['when reading it fails once', { ...look(told), isSecond: true }],
-    ['when it cannot go on', { ...look(told), onward: new Wrong({ expected: 'a write', found: 'none' }) }],
+    ['fails if the storage does not open', refused],
+    ['fails if an acknowledged entry is missing', look(until(3))],
+    [
+      'fails if the log has an entry that was never written',
+      look({ ...told, entries: [...told.entries, entry(5, 2)] }),
+    ],
+    [
+      'fails if an entry has different bytes',
+      look({ ...told, entries: [...until(3).entries, entry(4, 2, 'x')] }),
+    ],
+    ['fails if the vote is lost', look({ ...told, hardState: { term: 2, votedFor: null } })],
+    ['fails if the term has regressed', look({ ...told, hardState: { term: 1, votedFor: vote } })],
+    ['fails if the storage reports damage although its log is complete', look(told, { damage: damage({}) })],
+    ['fails if the boot number was used before', look(told, {}, { boot: 3 })],
+    ['fails if the incarnation has changed', look(told, {}, { incarnation: '00000000000000f2' })],
+    ['fails if the cluster id is lost', look(told, {}, { clusterId: null })],
+    ['fails if the first read fails', { ...look(told), isSecond: true }],
+    [
+      'fails if the storage cannot accept another write',
+      { ...look(told), onward: new Wrong({ expected: 'a write', found: 'none' }) },
+    ],
   ];
   it.each(wrongs)('%s', (_name, one) => {
     expect(() => judgeCrash(one, expectation)).toThrow(Wrong);
   });
 
-  it('and right when it is what was acknowledged, or a write under way made of it', () => {
+  it('passes for the acknowledged state, and with a prefix of a pending write', () => {
     judgeCrash(look(told), expectation);
     const hardState = { term: 3, votedFor: null };
     for (const log of [
@@ -108,24 +119,24 @@ describe('a state that a power cut left is wrong', () => {
       judgeCrash(look(log), underWay);
     }
     const early = { ...told, entries: [...told.entries, entry(5, 3)] };
-    expect(() => judgeCrash(look(early), underWay)).toThrow(/expected .*under way/);
+    expect(() => judgeCrash(look(early), underWay)).toThrow(/expected .*with pending writes/);
   });
 });
 
-describe('a damaged storage is right', () => {
-  it('when it is clean and exact, or refused by name', () => {
+describe('the recovery check after damage passes', () => {
+  it('if the storage recovers everything, or refuses to open with the reason `damaged`', () => {
     expect(judgeDamage(look(told), expectation)).toBe('clean');
     expect(judgeDamage(refused, expectation)).toBe('refused');
   });
 
-  it('when it is put aside, and another server that is empty takes its place', () => {
+  it('if the storage is quarantined and replaced by an empty one with a new incarnation', () => {
     for (const clusterId of [cluster, null]) {
       const anew = look(emptyLog, {}, { ...other, ...aside, clusterId });
       expect(judgeDamage(replacedBy(anew), expectation)).toBe('put aside');
     }
   });
 
-  it('when it says which entries it lacks, and holds what it says', () => {
+  it('if the storage reports its missing entries and the remaining ones are correct', () => {
     const anchor = { index: 3, term: 2 };
     const holes = [{ from: 2, to: 2, anchor }];
     const held = { damage: damage({ holes, end: { index: 4, term: 2 } }), beyond: told.entries.slice(2) };
@@ -133,7 +144,7 @@ describe('a damaged storage is right', () => {
     expect(judgeDamage(look(until(3), { damage: damage({}) }), expectation)).toBe('lost tail');
   });
 
-  it('when it does not know its end, and is what it was before', () => {
+  it('if the storage reports a lost tail and holds an earlier version of its log', () => {
     const before = { ...until(2), entries: [entry(1, 1), entry(2, 1), entry(3, 1)] };
     const replaced = withGroup(expectation, orders, { past: [emptyLog, before, told] });
     const shown = { ...before, hardState: told.hardState };
@@ -144,7 +155,7 @@ describe('a damaged storage is right', () => {
     expect(() => judgeDamage(look(older, { damage: damage({}) }), replaced)).toThrow(Wrong);
   });
 
-  it('when it lost its floor, and says that all below is missing', () => {
+  it('if the storage lost its compaction point and reports all entries below it as missing', () => {
     const floor = { index: 3, term: 2, configuration: null };
     const compacted: LogState = { ...told, floor, entries: [entry(4, 2)] };
     const past = [emptyLog, told, compacted];
@@ -156,7 +167,7 @@ describe('a damaged storage is right', () => {
     expect(() => judgeDamage(look(never, says), expected)).toThrow(Wrong);
   });
 
-  it('when it lost the snapshot that its log begins after, and says that all of it is missing, or from an older one on', () => {
+  it('if the storage lost its snapshot and reports the covered entries as missing, from entry 1 or after an older snapshot', () => {
     const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
     const floor = { index: 3, term: 2, configuration };
     const compacted: LogState = { ...told, floor, entries: [entry(4, 2)] };
@@ -181,12 +192,12 @@ describe('a damaged storage is right', () => {
     const snapshot = { meta: { ...older, size: content.length, digest }, content };
     const begins = { ...until(0), floor: { index: 1, term: 1, configuration } };
     expect(judgeDamage(look(begins, { ...damaged(2), snapshot }), expected)).toBe('holes');
-    // Not a word, or a beginning after a snapshot that is not there.
-    expect(() => judgeDamage(look(compacted), expected)).toThrow(/a word that it is lost/);
+    // The check fails if the loss is not reported, or if the log begins after a snapshot that does not exist.
+    expect(() => judgeDamage(look(compacted), expected)).toThrow(/a report that it is lost/);
     expect(() => judgeDamage(look(begins, damaged(2)), expected)).toThrow(Wrong);
   });
 
-  it('when it had promised nothing, and is another storage now', () => {
+  it('if a storage with no votes, entries or snapshots reopens with a new incarnation', () => {
     const unused = { ...expectNothing(groups), incarnation, boot: 1 };
     const anew = look(emptyLog, {}, { incarnation: '00000000000000f2', boot: 1, clusterId: null });
     expect(judgeDamage(anew, unused)).toBe('made anew');
@@ -194,49 +205,49 @@ describe('a damaged storage is right', () => {
   });
 });
 
-describe('a damaged storage is wrong', () => {
+describe('the recovery check after damage fails', () => {
   const end = { index: 4, term: 2 };
   const anchor = { index: 3, term: 2 };
   const wrongs: [string, Look][] = [
-    ['when it lost entries without a word', look(until(2))],
-    ['when it lost the vote without a word', look({ ...told, hardState: { term: 2, votedFor: null } })],
+    ['if the storage silently lost entries', look(until(2))],
+    ['if the storage silently lost its vote', look({ ...told, hardState: { term: 2, votedFor: null } })],
     [
-      'when it lost the vote and tells of entries alone',
+      'if the storage lost its vote but reports only missing entries',
       look({ ...until(2), hardState: { term: 2, votedFor: null } }, { damage: damage({}) }),
     ],
     [
-      'when it claims an end that is not the end',
+      'if the storage reports the wrong last entry',
       look(until(2), { damage: damage({ end: { index: 3, term: 2 } }) }),
     ],
     [
-      'when what it says it holds has other bytes',
+      'if an entry that the storage claims to hold has different bytes',
       look(until(1), { damage: damage({ end }), beyond: [entry(4, 2, 'x')] }),
     ],
     [
-      'when a hole lies where it holds entries',
+      'if a reported hole overlaps entries that the storage holds',
       look(until(3), { damage: damage({ holes: [{ from: 3, to: 4, anchor }], end }) }),
     ],
     [
-      'when a hole goes beyond the end',
+      'if a reported hole extends beyond the end of the log',
       look(until(3), { damage: damage({ holes: [{ from: 4, to: 5, anchor }], end }) }),
     ],
-    ['when it crashes without a name', { ...refused, error: new TypeError('x is undefined') }],
+    ['if the storage throws an unexpected error', { ...refused, error: new TypeError('x is undefined') }],
     [
-      'when it is refused as something else',
+      'if the storage refuses to open for a reason other than damage',
       { ...refused, error: new StorageRefused('other-replica', 'of n7') },
     ],
-    ['when it was put aside, and goes on as the one that it was', replacedBy(look(emptyLog, {}, aside))],
+    ['if the storage keeps its incarnation after a quarantine', replacedBy(look(emptyLog, {}, aside))],
     [
-      'when it was put aside, and part of it is there still',
+      'if the storage still holds old entries after a quarantine',
       replacedBy(look(until(2), {}, { ...other, ...aside })),
     ],
-    ['when it was put aside, and nobody knows where', replacedBy(look(emptyLog, {}, other))],
+    ['if the storage does not report where the quarantined data is', replacedBy(look(emptyLog, {}, other))],
     [
-      'when it was put aside, and is of a cluster it never was part of',
+      'if the storage belongs to a different cluster after a quarantine',
       replacedBy(look(emptyLog, {}, { ...other, ...aside, clusterId: '00000000000000c7' })),
     ],
     [
-      'when it was put aside, and some of it is gone',
+      'if some of the quarantined data was deleted',
       replacedBy({
         ...look(emptyLog, {}, { ...other, ...aside }),
         onward: new Wrong({ expected: 'the mark', found: 'it is gone' }),
@@ -248,17 +259,17 @@ describe('a damaged storage is wrong', () => {
   });
 });
 
-describe('a snapshot', () => {
+describe('an acknowledged snapshot', () => {
   const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
   const written = { index: 2, term: 1, configuration, content: Buffer.from('state') };
   const digest = 'fc6e35be8e5be60ae9c63a5d9bb2c3b0fa7d8ff9ecfbb4cb90ed02b0a3e4d3a9';
   const kept = withGroup(expectation, orders, { snapshot: written, snapshots: [written] });
 
-  it('that was told is there after a power cut, and after a damage may be gone, not another', () => {
+  it('must survive power loss, and after damage may be missing but not altered', () => {
     expect(() => judgeCrash(look(told), kept)).toThrow(/expected the snapshot of orders at 2/);
     expect(judgeDamage(look(told), kept)).toBe('snapshot lost');
     const meta = { index: 2, term: 1, configuration, size: 5, digest };
     const other = look(told, { snapshot: { meta, content: Buffer.from('stade') } });
-    expect(() => judgeDamage(other, kept)).toThrow(/that never was/);
+    expect(() => judgeDamage(other, kept)).toThrow(/that was never written/);
   });
 });

@@ -6,7 +6,11 @@ import { fileStorage } from '../../../src/storage/index.ts';
 const fill: Workload = ['append to all', ...Array.from({ length: 4 }, () => 'append a long entry' as const)];
 const after: Workload = [...fill, ...fill, ...fill, 'append to all', 'compact', 'wait'];
 
-/** Three files, which one log fills and then needs no more, while another wrote an entry to each: all but the last go for that. */
+/**
+ * Certifies the file storage while it moves live entries out of old segment files. One log fills three files
+ * and is then compacted, while another log has an entry in each file. Those entries are moved so that all
+ * files but the last can be deleted.
+ */
 export function certifyOldFiles(states: CertifyOptions): Promise<Certification> {
   return certifyAfter(
     after,

@@ -8,13 +8,13 @@ const failureOf = async (factory: StorageFactory, crashStates = 1_000) => {
   return { failure: result.failure, inVain: result.damages.inVain, told: formatCertification(result) };
 };
 
-describe('a storage that somebody else wrote', () => {
-  it('is certified when it is right', async () => {
+describe('certification of a third-party storage', () => {
+  it('passes if the storage is correct', async () => {
     const { failure, told } = await failureOf(wholeFileStorage);
     expect(failure, told).toBeNull();
   });
 
-  it('is not when it never syncs', async () => {
+  it('fails if the storage never syncs', async () => {
     const { failure } = await failureOf(({ disk, random }) => {
       const open: typeof disk.open = async (...request) => ({
         ...(await disk.open(...request)),
@@ -22,10 +22,10 @@ describe('a storage that somebody else wrote', () => {
       });
       return wholeFileStorage({ random, disk: { ...disk, open } });
     });
-    expect(failure).toMatchObject({ workload: 'open', struck: expect.stringContaining('a power cut') });
+    expect(failure).toMatchObject({ workload: 'open', struck: expect.stringContaining('power loss') });
   });
 
-  it('is not when it believes whatever it reads', async () => {
+  it('fails if the storage does not notice that its state file is missing', async () => {
     const { failure } = await failureOf(({ disk, random }) => {
       const list: typeof disk.list = async (path) =>
         (await disk.list(path)).filter((name) => name !== 'used' || path !== '/data');
@@ -38,7 +38,7 @@ describe('a storage that somebody else wrote', () => {
     });
   });
 
-  it('is told that it refuses for the sake of a file that it can do without', async () => {
+  it('reports a storage that refuses to open because of damage in a file that it does not need', async () => {
     const careful: StorageFactory = (doors) => ({
       open: async (request) => {
         const instance = await wholeFileStorage(doors).open(request);
@@ -49,18 +49,18 @@ describe('a storage that somebody else wrote', () => {
         return instance;
       },
     });
-    // After a power cut it refuses too: its spare may be torn.
+    // Skip the crash states, because power loss can tear the spare file and make this storage refuse to open.
     const { failure, inVain, told } = await failureOf(careful, 0);
     expect(failure).toBeNull();
     expect(Object.keys(inVain)).toEqual(['/data/spare']);
-    expect(told).toMatch(/in vain, in \/data\/spare: \d+/);
+    expect(told).toMatch(/unnecessary damage reports for \/data\/spare: \d+/);
   });
 
-  it('is not when it hangs', async () => {
+  it('fails if the storage hangs', async () => {
     const { failure } = await failureOf(({ disk, random }) => {
       const storage = wholeFileStorage({ random, disk });
       return { open: (request) => storage.open(request).then(() => new Promise(() => {})) };
     });
-    expect(failure).toMatchObject({ workload: 'open', found: expect.stringContaining('does not answer') });
+    expect(failure).toMatchObject({ workload: 'open', found: expect.stringContaining('does not respond') });
   });
 });

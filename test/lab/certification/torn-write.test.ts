@@ -8,12 +8,12 @@ const outcomes = (...request: Parameters<typeof outcomesOf>): string[] => [
   ...new Set(outcomesOf(...request).map(text)),
 ];
 
-describe('a write that the power cut', () => {
-  it('within one sector is there or is not', () => {
+describe('a write interrupted by power loss', () => {
+  it('is atomic within one sector', () => {
     expect(outcomes(Buffer.from('abcd'), write(1, 'XY'))).toEqual(['abcd', 'aXYd']);
   });
 
-  it('at the end may have grown the file before its bytes came, or end anywhere in them', () => {
+  it('may, at the end of a file, extend the file with zeros or leave a prefix of its bytes', () => {
     expect(outcomes(Buffer.from('ab'), write(2, 'WXYZ'))).toEqual([
       'ab',
       'ab0000',
@@ -24,14 +24,14 @@ describe('a write that the power cut', () => {
     ]);
   });
 
-  it('across three sectors leaves any of them', () => {
+  it('may leave any subset of three sectors', () => {
     const old = Buffer.alloc(1536, 'o');
     const found = outcomes(old, write(0, 'n'.repeat(1536)));
     const sectors = found.map((one) => [one.at(0), one.at(512), one.at(1024)].join(''));
     expect(sectors.sort()).toEqual(['nnn', 'nno', 'non', 'noo', 'onn', 'ono', 'oon', 'ooo']);
   });
 
-  it('across many leaves a beginning, one alone, or all but one', () => {
+  it('may leave a prefix of many sectors, a single sector, or all but one', () => {
     const found = outcomes(Buffer.alloc(5 * 512, 'o'), write(0, 'n'.repeat(5 * 512)));
     const sectors = found.map((one) => [0, 1, 2, 3, 4].map((sector) => one.at(sector * 512)).join(''));
     expect(sectors).toContain('nnnoo');
@@ -41,7 +41,7 @@ describe('a write that the power cut', () => {
     expect(new Set(sectors).size).toBe(1 + 5 + 4 + 4);
   });
 
-  it('that cuts the file happened or did not', () => {
+  it('is atomic if it truncates the file', () => {
     expect(outcomes(Buffer.from('abcd'), { kind: 'resize', number: 1, length: 1 })).toEqual(['abcd', 'a']);
   });
 });

@@ -24,8 +24,8 @@ interface State {
 }
 
 /**
- * The durable twin of the memory storage, as slow as it is plain: everything that ever happened is one file, which
- * each event replaces as a whole. It stands for a storage that somebody else wrote.
+ * A simple, slow, durable wrapper around the memory storage, used as an example of a third-party storage. It
+ * keeps its entire event history in one file, and rewrites that file for each event.
  */
 export function wholeFileStorage({ disk, random }: Pick<StorageDoors, 'disk' | 'random'>): Storage {
   return {
@@ -57,7 +57,7 @@ class StateFile {
     this.state = state;
   }
 
-  /** One after another, in the order of the calls. */
+  /** Appends an event and saves the file. Calls are processed one at a time, in order. */
   add(event: Event): Promise<void> {
     this.#turn = this.#turn.then(() => {
       this.state = { ...this.state, events: [...this.state.events, event] };
@@ -84,10 +84,10 @@ async function load(disk: Disk): Promise<State> {
   await file.close();
   const content = bytes.subarray(64);
   if (bytes.toString('latin1', 0, 64) === digestOf(content)) return deserialize(content);
-  throw new StorageRefused('damaged', 'the state has another digest than was written');
+  throw new StorageRefused('damaged', 'the state file does not match its digest');
 }
 
-/** A memory storage to which all of it happened once more. */
+/** Creates a memory storage and replays all recorded events on it. */
 async function replayed({ incarnation, events }: State, id: string): Promise<StorageInstance> {
   const bytes = (): Uint8Array => Buffer.from(incarnation, 'hex');
   const storage = memoryStorage({ random: { bytes, integer: (from) => from } });

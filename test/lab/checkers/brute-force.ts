@@ -1,8 +1,9 @@
 import type { Operation } from '../../../lab/workload/history.ts';
 
 /**
- * Linearizability by its definition, for a handful of operations on one key: is there any subset of the
- * unknown ones, and any order of it with the acknowledged ones, that keeps real time and a register's rules?
+ * Decides linearizability directly from its definition, for a few operations on one key. It looks for a
+ * subset of the unknown-outcome operations and an order of them and the acknowledged operations that respects
+ * both real time and register semantics.
  */
 export function linearizableByDefinition(operations: readonly Operation[]): boolean {
   const candidates = operations.filter(({ outcome }) => outcome?.kind !== 'failed');
@@ -13,7 +14,7 @@ function extend(left: readonly Operation[], state: number | null): boolean {
   if (left.every(({ outcome }) => outcome?.kind !== 'ok')) return true;
   const firstReturn = Math.min(...left.map(returned));
   return left.some((operation) => {
-    // Nothing may be put before an operation that returned before it was called.
+    // An operation cannot be ordered before one that returned before it was called.
     if (operation.calledSequence > firstReturn) return false;
     const next = applied(operation, state);
     return (

@@ -5,7 +5,7 @@ import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
 import { History } from '../../../lab/workload/history.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
 
-/** Objects to every observation, and counts how often it was asked. */
+/** A checker that reports a violation for every observation and counts how often it is called. */
 class Objector implements Checker {
   readonly property = 'nothing happens';
   asked = 0;
@@ -35,7 +35,7 @@ class Content implements Checker {
   }
 }
 
-test('one that found something is not asked again, the others are', () => {
+test('a checker that reported a violation is not called again, while the other checkers still are', () => {
   const [first, second, content] = [new Objector('first'), new Objector('second'), new Content()];
   const set = new CheckerSet([content, first, second]);
   const crash = { atMs: 5, replica: 'n1', kind: 'crashed', power: false } as const;
@@ -51,7 +51,7 @@ test('one that found something is not asked again, the others are', () => {
   ]);
 });
 
-test('one that says what it looks at is asked about that, and about what befalls machines', () => {
+test('a checker with `watches` receives only those replica observations, plus all machine events', () => {
   const watchful = Object.assign(new Content(), { watches: ['stopped'] as const });
   const set = new CheckerSet([watchful]);
   const seen = (observation: Observation): null | Violation =>
@@ -63,7 +63,7 @@ test('one that says what it looks at is asked about that, and about what befalls
   expect(watchful.asked).toBe(2);
 });
 
-test('the standard checkers have names of their own', () => {
+test('the standard checkers have unique kebab-case names', () => {
   const names = standardCheckers({
     history: new History(),
     decodeCommand: () => null,

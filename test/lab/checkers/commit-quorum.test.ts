@@ -16,19 +16,19 @@ describe('commit-quorum', () => {
       .step('n1', { role: 'leader', term: 2 });
   const commits = { role: 'leader', term: 2, commit: 2 } as const;
 
-  test('a leader that commits what only it holds', () => {
+  test('reports a leader that commits an entry that only it holds', () => {
     expect(found((stream) => led(stream).step('n1', commits))).toBe(
-      'n1 took entry 2 of term 2 for committed, but of 3 voters only n1 held it durably',
+      'n1 marked entry 2 of term 2 as committed, but of 3 voters only n1 held it durably',
     );
   });
 
-  test('a follower that holds it, but not durably, does not count; once it is durable it does', () => {
+  test('counts a follower toward the quorum only once its copy of the entry is durable', () => {
     const written = (stream: Stream): Stream => led(stream).wrote('n2', { entries: log });
     expect(found((stream) => written(stream).step('n1', commits))).toMatch(/only n1 held it durably/);
     expect(found((stream) => written(stream).persisted('n2').step('n1', commits))).toBe(null);
   });
 
-  test('what a leader told of is committed, though it stopped before its step was over', () => {
+  test('accepts a commit index that a leader announced before it stopped in the middle of a step', () => {
     const heard = (stream: Stream): Stream => led(stream).wroteDurably('n2', { entries: log });
     const follows = { term: 2, commit: 2 } as const;
     expect(found((stream) => heard(stream).step('n2', follows))).toMatch(
@@ -38,7 +38,7 @@ describe('commit-quorum', () => {
     expect(found((stream) => told(stream).step('n2', follows))).toBe(null);
   });
 
-  test('a follower that is about to cut it does not count', () => {
+  test('does not count a follower whose pending write truncates the entry', () => {
     expect(
       found((stream) =>
         led(stream)
@@ -49,7 +49,7 @@ describe('commit-quorum', () => {
     ).toMatch(/only n1 held it durably/);
   });
 
-  test('an emptied disk under the same id does not count', () => {
+  test('does not count a replica with the same id but a new incarnation', () => {
     expect(
       found((stream) =>
         led(stream)
@@ -60,9 +60,9 @@ describe('commit-quorum', () => {
     ).toMatch(/only n1 held it durably/);
   });
 
-  test('learners do not count', () => {
+  test('does not count learners', () => {
     const [n1, n2, n3] = threeVoters.voters;
-    if (!n1 || !n2 || !n3) throw new Error('three voters');
+    if (!n1 || !n2 || !n3) throw new Error('expected three voters');
     const configuration = { id: '1.1', voters: [n1, n3], outgoing: [], learners: [n2], retired: [] };
     expect(
       found((stream) =>
@@ -73,7 +73,7 @@ describe('commit-quorum', () => {
     ).toMatch(/of 2 voters only n1 held it durably/);
   });
 
-  test('while membership changes, both sets must agree', () => {
+  test('requires a majority of both voter sets in a joint configuration', () => {
     const old = { ...memberOf('n9'), address: 'n9' };
     const configuration = { ...threeVoters, outgoing: [old] };
     expect(
@@ -82,10 +82,10 @@ describe('commit-quorum', () => {
           .wroteDurably('n2', { entries: log })
           .step('n1', { ...commits, configuration }),
       ),
-    ).toMatch(/of 1 voters only nobody held it durably/);
+    ).toMatch(/of 1 voters none held it durably/);
   });
 
-  test('a leader that commits and enters the next configuration in one step is right', () => {
+  test('accepts a leader that commits and switches to the next configuration in one step', () => {
     const configuration = votersOf('3.2', 'n1', 'n2', 'n3', 'n4');
     const entering = (before?: Configuration): string | null =>
       found((stream) =>
@@ -98,7 +98,7 @@ describe('commit-quorum', () => {
     expect(entering()).toMatch(/of 4 voters only n1, n2 held it durably/);
   });
 
-  test('an entry of an old term is not committed by counting (figure 8)', () => {
+  test('reports a leader that commits an entry from an older term by counting replicas (figure 8)', () => {
     expect(
       found((stream) =>
         led(stream)
@@ -108,14 +108,14 @@ describe('commit-quorum', () => {
           .step('n1', { role: 'leader', term: 4, commit: 2 }),
       ),
     ).toBe(
-      'n1 took entry 2 of term 2 for committed while it led term 4, by counting replicas of an old term',
+      'n1 marked entry 2 of term 2 as committed while it led term 4, by counting the replicas of an entry from an older term',
     );
   });
 
-  test('a follower ahead of every leader, or with another entry, or without one', () => {
+  test('reports a follower that commits ahead of every leader, commits a different entry, or commits beyond its log', () => {
     expect(
       found((stream) => led(stream).wrote('n2', { entries: log }).step('n2', { term: 2, commit: 2 })),
-    ).toBe('n2 took entry 2 of term 2 for committed, but no leader has committed beyond 0');
+    ).toBe('n2 marked entry 2 of term 2 as committed, but no leader has committed beyond 0');
     const committed = (stream: Stream): Stream =>
       led(stream).wroteDurably('n2', { entries: log }).step('n1', commits);
     expect(
@@ -124,19 +124,19 @@ describe('commit-quorum', () => {
           .wrote('n3', { entries: [configured(1, 1), noop(2, 1)] })
           .step('n3', { term: 2, commit: 2 }),
       ),
-    ).toBe('n3 took entry 2 of term 1 for committed, but the committed one is of term 2');
+    ).toBe('n3 marked entry 2 of term 1 as committed, but the committed entry at that index has term 2');
     expect(found((stream) => committed(stream).step('n3', { term: 2, commit: 2 }))).toBe(
-      'n3 took entry 2 for committed, but its log ends at 0',
+      'n3 marked entry 2 as committed, but its log ends at 0',
     );
   });
 
-  test('a leader that commits and steps down in one drain is right', () => {
+  test('accepts a leader that commits and steps down in the same step', () => {
     expect(
       found((stream) => led(stream).wroteDurably('n2', { entries: log }).step('n1', { term: 3, commit: 2 })),
     ).toBe(null);
   });
 
-  test('a state machine that is ahead of a reopened log is right', () => {
+  test('accepts a replica whose applied index is ahead of its reopened log', () => {
     expect(
       found((stream) =>
         led(stream)

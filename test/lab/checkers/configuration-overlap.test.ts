@@ -16,7 +16,10 @@ describe('configuration-overlap', () => {
   const found = (tell: (stream: Stream) => Stream): string | null =>
     sentence(new ConfigurationOverlap(), tell);
   const leads = { role: 'leader', term: 2 } as const;
-  /** n1 leads term 2 by the votes of n1 and n2, with entries 1 (n1, n2, n3) and 2 committed. */
+  /**
+   * Sets up n1 as leader of term 2, elected by n1 and n2, with entry 1 (voters n1, n2, n3) and entry 2
+   * committed.
+   */
   const led = (stream: Stream): Stream =>
     stream
       .opened('n1')
@@ -29,32 +32,32 @@ describe('configuration-overlap', () => {
   const appends = (stream: Stream, index: number, configuration: Configuration): Stream =>
     stream.wrote('n1', { entries: [configured(index, 2, 'c1', configuration)] });
 
-  test('voters that change without a joint configuration', () => {
+  test('reports a change of voters without a joint configuration', () => {
     const single = votersOf('3.2', 'n1', 'n2', 'n3', 'n4');
     expect(found((stream) => appends(led(stream), 3, single).step('n1', { ...leads, commit: 3 }))).toBe(
-      'n1 took configuration 3.2 for committed, voters n1 n2 n3 n4, which may not follow 1.1: voters n1 n2 n3',
+      'n1 marked configuration 3.2 as committed, voters n1 n2 n3 n4, which may not follow 1.1: voters n1 n2 n3',
     );
   });
 
-  test('a joint configuration left for voters that were never in it', () => {
+  test('reports a joint configuration followed by voters that match neither of its two sets', () => {
     const through = (last: Configuration): string | null =>
       found((stream) => {
         appends(led(stream), 3, joint('3.2', ['n1', 'n2', 'n3', 'n4'], ['n1', 'n2', 'n3']));
         stream.step('n1', { ...leads, commit: 3 });
         return appends(stream, 4, last).step('n1', { ...leads, commit: 4 });
       });
-    expect(through(votersOf('4.2', 'n1', 'n2', 'n4'))).toMatch(/4\.2 for committed, .* may not follow 3\.2/);
+    expect(through(votersOf('4.2', 'n1', 'n2', 'n4'))).toMatch(/4\.2 as committed, .* may not follow 3\.2/);
     expect(through(votersOf('4.2', 'n4', 'n3', 'n2', 'n1'))).toBe(null);
     expect(through(votersOf('4.2', 'n1', 'n2', 'n3'))).toBe(null);
   });
 
-  test('an id that is not that of the entry', () => {
+  test('reports a configuration whose id does not match the index and term of its entry', () => {
     expect(found((stream) => appends(led(stream), 3, votersOf('1.1', 'n1', 'n2', 'n3')))).toBe(
-      'n1 wrote configuration 1.1 as entry 3 of term 2, which should be its id',
+      'n1 wrote configuration 1.1 as entry 3 of term 2, but the id does not match that index and term',
     );
   });
 
-  test('a replica that goes by another configuration than the latest in its log', () => {
+  test('reports a replica that does not use the latest configuration in its log', () => {
     const goesBy = (configuration: Configuration): string | null =>
       found((stream) =>
         appends(led(stream), 3, joint('3.2', ['n1'], ['n1', 'n2', 'n3'])).step('n1', {
@@ -64,12 +67,12 @@ describe('configuration-overlap', () => {
         }),
       );
     expect(goesBy(votersOf('1.1', 'n1', 'n2', 'n3'))).toBe(
-      'n1 goes by configuration 1.1, but the latest in its log is 3.2: voters n1 with outgoing n1 n2 n3',
+      'n1 uses configuration 1.1, but the latest in its log is 3.2: voters n1 with outgoing n1 n2 n3',
     );
     expect(goesBy(joint('3.2', ['n1'], ['n1', 'n2', 'n3']))).toBe(null);
   });
 
-  test('a joint configuration forgotten when its entry is cut, or in a restart, and one that is not', () => {
+  test('requires a joint configuration to be dropped when its entry is truncated, and kept across a restart', () => {
     const uncommitted = joint('3.2', ['n1'], ['n1', 'n2', 'n3']);
     const first = votersOf('1.1', 'n1', 'n2', 'n3');
     const onceSeen = (change: (stream: Stream) => Stream, configuration: Configuration): string | null =>
@@ -83,16 +86,12 @@ describe('configuration-overlap', () => {
         configurations: [configured(1, 1), configured(3, 2, 'c1', uncommitted)],
       });
     expect(onceSeen(cut, first)).toBe(null);
-    expect(onceSeen(cut, uncommitted)).toMatch(
-      /goes by configuration 3\.2, but the latest in its log is 1\.1/,
-    );
+    expect(onceSeen(cut, uncommitted)).toMatch(/uses configuration 3\.2, but the latest in its log is 1\.1/);
     expect(onceSeen(restarted, uncommitted)).toBe(null);
-    expect(onceSeen(restarted, first)).toMatch(
-      /goes by configuration 1\.1, but the latest in its log is 3\.2/,
-    );
+    expect(onceSeen(restarted, first)).toMatch(/uses configuration 1\.1, but the latest in its log is 3\.2/);
   });
 
-  test('a snapshot with a configuration that was not in force there', () => {
+  test('reports a snapshot whose configuration was not in force at its index', () => {
     const uncommitted = joint('3.2', ['n1'], ['n1', 'n2', 'n3']);
     const stored = (configuration: Configuration): string | null =>
       found((stream) =>
@@ -104,10 +103,10 @@ describe('configuration-overlap', () => {
     expect(stored(votersOf('1.1', 'n1', 'n2', 'n3'))).toBe(null);
   });
 
-  test('a log that begins, or is recovered, with a configuration that was not in force there', () => {
+  test('reports a compacted or recovered log with the wrong configuration at its compaction point', () => {
     const other = votersOf('1.1', 'n1', 'n2');
     expect(found((stream) => led(stream).wrote('n1', { floor: floorAt(2, 2, other) }))).toMatch(
-      /^n1 lets its log begin after entry 2 with configuration 1\.1, but 1\.1 was in force there: voters n1 n2 n3$/,
+      /^n1 compacted its log so that it begins after entry 2 with configuration 1\.1, but 1\.1 was in force there: voters n1 n2 n3$/,
     );
     const recovered = (floor: ReturnType<typeof floorAt>): string | null =>
       found((stream) => led(stream).crashed('n1').opened('n1', { floor }));
@@ -116,7 +115,7 @@ describe('configuration-overlap', () => {
     expect(recovered(floorAt(2, 2))).toBe(null);
   });
 
-  test('two configurations committed at one index', () => {
+  test('reports two different configurations committed at the same index', () => {
     const other = joint('3.2', ['n1', 'n2'], ['n1', 'n2', 'n3']);
     const follows = (configuration: Configuration): string | null =>
       found((stream) => {
@@ -124,11 +123,13 @@ describe('configuration-overlap', () => {
         const entries = [configured(1, 1), noop(2, 2), configured(3, 2, 'c1', configuration)];
         return stream.wrote('n2', { entries }).step('n2', { term: 2, commit: 3 });
       });
-    expect(follows(other)).toBe('n2 took configuration 3.2 for committed, but at entry 3 it is 3.2');
+    expect(follows(other)).toBe(
+      'n2 marked configuration 3.2 as committed, but entry 3 was already committed with a different configuration 3.2',
+    );
     expect(follows(joint('3.2', ['n1'], ['n1', 'n2', 'n3']))).toBe(null);
   });
 
-  test('a leader that too few of its own configuration voted for', () => {
+  test('reports a leader that was not elected by a quorum of its own configuration', () => {
     const elected = (...voters: readonly string[]): string | null =>
       found((stream) => {
         for (const id of ['n1', 'n2', 'n3', 'n4']) stream.opened(id);
@@ -136,7 +137,7 @@ describe('configuration-overlap', () => {
         return stream.wrote('n1', { entries: [configured(1, 1), noop(2, 2)] }).step('n1', leads);
       });
     expect(elected('n4')).toBe(
-      'n1 leads term 2 by configuration 1.1, voters n1 n2 n3, but only n1, n4 voted for it',
+      'n1 leads term 2 with configuration 1.1, voters n1 n2 n3, but only n1, n4 voted for it',
     );
     expect(elected('n4', 'n3')).toBe(null);
     const emptied = found((stream) =>
@@ -150,7 +151,7 @@ describe('configuration-overlap', () => {
     expect(emptied).toMatch(/but only n1, n2 voted for it/);
   });
 
-  test('while voters change, both sets must have voted', () => {
+  test('requires votes from a majority of both voter sets in a joint configuration', () => {
     const elected = (...voters: readonly string[]): string | null =>
       found((stream) => {
         for (const id of ['n1', 'n2', 'n3', 'n4', 'n5']) stream.opened(id);
@@ -165,9 +166,10 @@ describe('configuration-overlap', () => {
     expect(elected('n2', 'n4')).toBe(null);
   });
 
-  test('a leader whose configuration could decide apart from the committed one (Ongaro 2015)', () => {
+  test('reports a leader whose configuration has a quorum disjoint from a quorum of the committed one (Ongaro 2015)', () => {
     const four = votersOf('1.1', 'n1', 'n2', 'n3', 'n4');
-    // n1 added n5 in term 2 and lost its lead; n2 removed n1 in term 3 and committed that; n1 comes back.
+    // n1 adds n5 in term 2 and is deposed. n2 removes n1 in term 3 and commits that. Then n1 is elected
+    // again.
     const story = (stream: Stream): Stream => {
       for (const id of ['n1', 'n2', 'n3', 'n4', 'n5']) stream.opened(id);
       const first = configured(1, 1, 'c1', four);
@@ -186,11 +188,11 @@ describe('configuration-overlap', () => {
       return stream.step('n1', { role: 'leader', term: 4, commit: 1 });
     };
     expect(found(story)).toMatch(
-      /^n1 leads term 4 by configuration 2\.2, voters n1 n2 n3 n4 n5, but 3\.3 is committed, voters n2 n3 n4: .* and .* could decide apart$/,
+      /^n1 leads term 4 with configuration 2\.2, voters n1 n2 n3 n4 n5, but 3\.3 is committed, voters n2 n3 n4: .* and .* are disjoint quorums$/,
     );
   });
 
-  test('a replaced incarnation that is listed again', () => {
+  test('reports a configuration that lists a replaced incarnation again', () => {
     const emptied = { id: 'n3', incarnation: 'emptied' };
     const replaced = (last: (id: string) => Configuration): string | null =>
       found((stream) => {
@@ -204,19 +206,19 @@ describe('configuration-overlap', () => {
     expect(
       replaced((id) => ({ ...votersOf(id, 'n1', 'n2', emptied), learners: votersOf(id, 'n3').voters })),
     ).toBe(
-      'n1 wrote configuration 5.2 as entry 5 of term 2, and it lists n3 as incarnation disk-of-n3, which was replaced for ever',
+      'n1 wrote configuration 5.2 as entry 5 of term 2, and it lists n3 as incarnation disk-of-n3, which was permanently replaced',
     );
     expect(replaced((id) => votersOf(id, 'n1', 'n2', emptied))).toBe(null);
   });
 });
 
-describe('the arithmetic of quorums', () => {
+describe('quorum arithmetic', () => {
   const set = fc.subarray(['n1', 'n2', 'n3', 'n4', 'n5'], { minLength: 1 });
   const any = fc
     .tuple(set, fc.option(set, { nil: [] }))
     .map(([voters, outgoing]) => joint('1.1', voters, outgoing));
 
-  test('what it gives are quorums, and apart; configurations that may follow each other have none', () => {
+  test('disjointQuorums returns valid, disjoint quorums, and finds none for configurations that may follow each other', () => {
     fc.assert(
       fc.property(any, any, (a, b) => {
         const apart = disjointQuorums(a, b);
@@ -231,32 +233,42 @@ describe('the arithmetic of quorums', () => {
   });
 
   test.each<[string, Configuration, Configuration, boolean]>([
-    ['three and four', votersOf('1.1', 'n1', 'n2', 'n3'), votersOf('2.1', 'n1', 'n2', 'n3', 'n4'), false],
     [
-      'three and five',
+      'three voters and four voters have no disjoint quorums',
+      votersOf('1.1', 'n1', 'n2', 'n3'),
+      votersOf('2.1', 'n1', 'n2', 'n3', 'n4'),
+      false,
+    ],
+    [
+      'three voters and five voters have disjoint quorums',
       votersOf('1.1', 'n1', 'n2', 'n3'),
       votersOf('2.1', 'n1', 'n2', 'n3', 'n4', 'n5'),
       true,
     ],
     [
-      'three and a joint five',
+      'three voters and their joint configuration with five have no disjoint quorums',
       votersOf('1.1', 'n1', 'n2', 'n3'),
       joint('2.1', ['n1', 'n2', 'n3', 'n4', 'n5'], ['n1', 'n2', 'n3']),
       false,
     ],
     [
-      'a pair and its emptied self',
+      'two incarnations of the same single voter have disjoint quorums',
       votersOf('1.1', 'n1'),
       votersOf('2.1', { id: 'n1', incarnation: 'emptied' }),
       true,
     ],
-    ['nobody and anybody', votersOf('0.0'), votersOf('1.1', 'n1'), false],
+    [
+      'the empty configuration has no quorum that is disjoint from another configuration',
+      votersOf('0.0'),
+      votersOf('1.1', 'n1'),
+      false,
+    ],
   ])('%s', (_name, a, b, apart) => {
     expect(disjointQuorums(a, b) !== null).toBe(apart);
     expect(disjointQuorums(b, a) !== null).toBe(apart);
   });
 
-  test('a majority is more than half, of each set', () => {
+  test('a quorum needs more than half of each voter set', () => {
     const agreed = (...ids: readonly string[]): Set<string> => new Set(ids.map((id) => pairOf(memberOf(id))));
     const four = votersOf('1.1', 'n1', 'n2', 'n3', 'n4');
     expect([isQuorum(four, agreed('n1', 'n2')), isQuorum(four, agreed('n1', 'n2', 'n3'))]).toEqual([

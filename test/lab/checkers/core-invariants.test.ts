@@ -6,7 +6,7 @@ import type { RaftState } from '../../../src/raft/state.ts';
 
 const scenario = parseScenario({ text: 'duration: 1m', file: 'invariants.yaml' });
 
-it('a core that contradicts itself is a violation at its next step', async () => {
+it('core-invariants reports an inconsistent core state at the next step of that replica', async () => {
   const states = new Map<string, RaftState>();
   const checked = new CheckedCluster({
     scenario,
@@ -22,8 +22,8 @@ it('a core that contradicts itself is a violation at its next step', async () =>
   expect(checked.results.map(({ name }) => name)).toContain(new CoreInvariants().name);
   const [follower = ''] = checked.cluster.replicas.filter((id) => id !== checked.cluster.leader());
   const state = states.get(follower);
-  if (state === undefined) throw new Error('no step was seen');
-  // A bug that no other replica can see.
+  if (state === undefined) throw new Error('no step of the follower was observed');
+  // Corrupt the state in a way that no other replica can observe.
   state.timers.heartbeat = state.now + 1e9;
   await checked.runUntil(checked.nowMs + 1_000, () => false);
   expect(checked.violation).toMatchObject({

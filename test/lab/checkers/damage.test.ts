@@ -14,11 +14,11 @@ import { command, configured, floorAt, noop, type Stream, snapshotAt, votersOf }
 
 type Recovered = NonNullable<Parameters<Stream['opened']>[1]>;
 
-/** Terms 1 1 2 2 2 3, and a vote for n1 in term 3. */
+/** A log with the terms 1 1 2 2 2 3. The tests write it together with a vote for n1 in term 3. */
 const log = [configured(1, 1), noop(2, 1), noop(3, 2), command(4, 2), command(5, 2), noop(6, 3)];
 const voted = { term: 3, vote: 'n1' } as const;
 const missing = { index: 6, term: 3 };
-/** Entries 3 and 4 are missing. */
+/** A recovered log in which entries 3 and 4 are missing. */
 const holes: Recovered = {
   ...voted,
   log: [1, 1],
@@ -27,14 +27,14 @@ const holes: Recovered = {
     end: { index: 6, term: 3 },
   },
 };
-/** From entry 4 on, or later: that is not known. */
+/** A recovered log that holds entries 1 to 3 and does not know how many later entries it lost. */
 const lostTail: Recovered = { ...voted, log: [1, 1, 2], damage: { holes: [], end: null } };
 
 const written = (stream: Stream): Stream =>
   stream.opened('n2').wroteDurably('n2', { ...voted, entries: log });
 const rotten = (stream: Stream): Stream => written(stream).rotted('n2').crashed('n2');
 
-describe('persisted-survives, of a disk that rotted', () => {
+describe('persisted-survives after bit rot', () => {
   const found = (tell: (stream: Stream) => Stream): string | null => sentence(new PersistedSurvives(), tell);
   const recovering = (recovered: Recovered): string | null =>
     found((stream) => rotten(stream).opened('n2', recovered));
@@ -44,9 +44,9 @@ describe('persisted-survives, of a disk that rotted', () => {
   });
 
   test.each<[string, Recovered]>([
-    ['that holes are in the middle', holes],
+    ['a hole in the middle of the log', holes],
     [
-      'an anchor that is itself the last missing entry',
+      'a hole whose anchor is its own last entry',
       withHoles({ from: 3, to: 4, anchor: { index: 4, term: 2 } }),
     ],
     [
@@ -56,15 +56,19 @@ describe('persisted-survives, of a disk that rotted', () => {
         { from: 6, to: 6, anchor: { index: 6, term: 3 } },
       ),
     ],
-    ['that the end is missing', lostTail],
-    ['that all of it may be missing', { ...lostTail, log: [] }],
-    ['nothing, for nothing of the log was hit', { ...voted, log: [1, 1, 2, 2, 2, 3] }],
-  ])('it may say %s', (_name, recovered) => {
+    ['a lost tail', lostTail],
+    ['a lost tail with no entries left', { ...lostTail, log: [] }],
+    ['no damage, because the bit rot missed the log', { ...voted, log: [1, 1, 2, 2, 2, 3] }],
+  ])('accepts a storage that reports %s', (_name, recovered) => {
     expect(recovering(recovered)).toBe(null);
   });
 
   test.each<[string, Recovered, RegExp]>([
-    ['nothing of what is lost', { ...voted, log: [1, 1] }, /^n2 persisted entry 3 of term 2, never cut it/],
+    [
+      'no damage although entries are lost',
+      { ...voted, log: [1, 1] },
+      /^n2 persisted entry 3 of term 2, never truncated it/,
+    ],
     [
       'an older term',
       { ...holes, term: 2 },
@@ -77,11 +81,11 @@ describe('persisted-survives, of a disk that rotted', () => {
       /^n2 recovered term 4 with no vote, having persisted term 3/,
     ],
     [
-      'a hole that begins too late',
+      'a hole that starts after the first missing entry',
       { ...holes, damage: { holes: [{ from: 4, to: 4, anchor: { index: 5, term: 2 } }], end: missing } },
-      /claims a hole from 4 on in a log that is held up to 2 and no further$/,
+      /claims a hole starting at 4 in a log that is intact only up to 2$/,
     ],
-    ['no hole at all', withHoles(), /claims no hole in a log that is held up to 2/],
+    ['a known end but no hole', withHoles(), /claims no hole in a log that is intact only up to 2/],
     [
       'a hole beyond the end',
       withHoles({ from: 3, to: 7, anchor: { index: 7, term: 3 } }),
@@ -96,58 +100,66 @@ describe('persisted-survives, of a disk that rotted', () => {
       /claims a hole from 4 to 5 after entry 4 of 6$/,
     ],
     [
-      'an anchor that was another entry',
+      'an anchor with the wrong term',
       withHoles({ from: 3, to: 4, anchor: { index: 5, term: 3 } }),
-      /claims a hole from 3 to 4 with entry 5 of term 3 for its anchor, and that was one of term 2$/,
+      /claims a hole from 3 to 4 with entry 5 of term 3 as its anchor, but that entry had term 2$/,
     ],
     [
-      'an anchor further on',
+      'an anchor that is not adjacent to its hole',
       withHoles({ from: 3, to: 4, anchor: { index: 6, term: 3 } }),
-      /with entry 6 of term 3 for its anchor$/,
+      /with entry 6 of term 3 as its anchor$/,
     ],
     [
-      'an earlier end',
+      'a last index that is too low',
       {
         ...holes,
         damage: { holes: [{ from: 3, to: 4, anchor: { index: 5, term: 2 } }], end: { index: 5, term: 2 } },
       },
-      /claims an end at entry 5 of term 2, and it was entry 6 of term 3$/,
+      /claims an end at entry 5 of term 2, but the last entry was 6 of term 3$/,
     ],
     [
-      'another last entry',
+      'a last entry with the wrong term',
       {
         ...holes,
         damage: { holes: [{ from: 3, to: 4, anchor: { index: 5, term: 2 } }], end: { index: 6, term: 2 } },
       },
-      /claims an end at entry 6 of term 2, and it was entry 6 of term 3$/,
+      /claims an end at entry 6 of term 2, but the last entry was 6 of term 3$/,
     ],
     [
       'an invented entry before the hole',
       { ...holes, log: [1, 2] },
-      /claims entry 2 of term 2, and it was one of term 1$/,
+      /claims entry 2 of term 2, but that entry had term 1$/,
     ],
-    ['an invented entry before a lost end', { ...lostTail, log: [1, 1, 3] }, /entry 3 of term 3, and it was/],
     [
-      'more than there was',
+      'an invented entry before a lost tail',
+      { ...lostTail, log: [1, 1, 3] },
+      /entry 3 of term 3, but that entry had/,
+    ],
+    [
+      'more entries than were written',
       { ...lostTail, log: [1, 1, 2, 2, 2, 3, 3] },
-      /entry 7 of term 3, and there was none$/,
+      /entry 7 of term 3, but there was no such entry$/,
     ],
     [
-      'holes without an end',
+      'holes together with a lost tail',
       { ...lostTail, damage: { holes: [{ from: 4, to: 4, anchor: { index: 5, term: 2 } }], end: null } },
-      /claims holes in a log of which the end is missing$/,
+      /claims holes in a log whose tail is lost$/,
     ],
     [
-      'another beginning',
+      'a different compaction point',
       { ...lostTail, log: [2], floor: floorAt(2, 1) },
-      /claims a log that begins after 2, and it began after 0$/,
+      /claims a log that begins after 2, but it began after 0$/,
     ],
-    ['to be another server', { ...lostTail, incarnation: 'other' }, /having lost the disk of disk-of-n2$/],
-  ])('it may not say %s', (_name, recovered, expected) => {
+    [
+      'a different incarnation',
+      { ...lostTail, incarnation: 'other' },
+      /having lost the storage of disk-of-n2$/,
+    ],
+  ])('rejects a storage that reports %s', (_name, recovered, expected) => {
     expect(recovering(recovered)).toMatch(expected);
   });
 
-  describe('of which the snapshot is lost', () => {
+  describe('when the snapshot is lost', () => {
     const compacted = (stream: Stream): Stream =>
       written(stream).wroteDurably('n2', { entries: [], floor: floorAt(4, 2) });
     const lost = (...at: NonNullable<Recovered['damage']>['holes']): Recovered => ({
@@ -159,34 +171,38 @@ describe('persisted-survives, of a disk that rotted', () => {
     const opening = (recovered: Recovered, what: 'snapshots' | 'blocks' = 'snapshots'): string | null =>
       found((stream) => compacted(stream).rotted('n2', what).crashed('n2').opened('n2', recovered));
 
-    test('it may say that what that held is missing, all of it or from an older one on', () => {
+    test('accepts a hole for the entries that the snapshot covered, starting at entry 1 or after an older snapshot', () => {
       expect(opening(lost({ from: 1, to: 4, anchor }))).toBe(null);
       expect(opening({ ...lost({ from: 3, to: 4, anchor }), floor: floorAt(2, 1) })).toBe(null);
-      // A block reaches further back than its floor.
+      // A stored block can still hold entries from below the compaction point.
       expect(opening(lost({ from: 1, to: 2, anchor: { index: 3, term: 2 } }))).toBe(null);
     });
 
-    test('it may not say so when no snapshot rotted, nor another end, nor less than is missing', () => {
+    test('rejects that hole if no snapshot was damaged, or if its start, its anchor or the end of the log is wrong', () => {
       const all = { from: 1, to: 4, anchor };
-      expect(opening(lost(all), 'blocks')).toMatch(/claims a log that begins after 0, and it began after 4$/);
+      expect(opening(lost(all), 'blocks')).toMatch(/claims a log that begins after 0, but it began after 4$/);
       const early = { ...lost(all), damage: { holes: [all], end: { index: 5, term: 2 } } };
-      expect(opening(early)).toMatch(/claims an end at entry 5 of term 2, and it was entry 6 of term 3$/);
-      expect(opening(lost({ ...all, from: 2 }))).toMatch(/claims a hole from 2 on/);
-      expect(opening(lost({ ...all, anchor: { index: 4, term: 1 } }))).toMatch(/that was one of term 2$/);
-      expect(opening({ ...voted, log: [] })).toMatch(/^n2 persisted entry 5 of term 2, never cut it/);
+      expect(opening(early)).toMatch(
+        /claims an end at entry 5 of term 2, but the last entry was 6 of term 3$/,
+      );
+      expect(opening(lost({ ...all, from: 2 }))).toMatch(/claims a hole starting at 2/);
+      expect(opening(lost({ ...all, anchor: { index: 4, term: 1 } }))).toMatch(/that entry had term 2$/);
+      expect(opening({ ...voted, log: [] })).toMatch(/^n2 persisted entry 5 of term 2, never truncated it/);
     });
 
-    test('it may begin after an older one that is there again, with all that followed', () => {
+    test('accepts a log that begins after an older snapshot that reappeared, if all later entries are present', () => {
       const older: Recovered = { ...voted, log: [2, 2, 2, 3], floor: floorAt(2, 1) };
       expect(opening(older)).toBe(null);
       expect(opening(older, 'blocks')).toMatch(/^n2 recovered a log it never had: after 2/);
       expect(opening({ ...older, log: [2, 2, 2, 2] })).toMatch(
-        /^n2 persisted entry 6 of term 3, never cut it/,
+        /^n2 persisted entry 6 of term 3, never truncated it/,
       );
-      expect(opening({ ...older, log: [2, 2, 2] })).toMatch(/^n2 persisted entry 6 of term 3, never cut it/);
+      expect(opening({ ...older, log: [2, 2, 2] })).toMatch(
+        /^n2 persisted entry 6 of term 3, never truncated it/,
+      );
     });
 
-    test('its floor stands again once a newer one is stored, and what is held behind it shows again', () => {
+    test('accepts the old compaction point again after a newer snapshot, if the entries above it are present', () => {
       const stored = (stream: Stream): Stream =>
         compacted(stream)
           .rotted('n2', 'snapshots')
@@ -200,7 +216,7 @@ describe('persisted-survives, of a disk that rotted', () => {
       );
     });
 
-    test("it may have a leader's log in its place, up to where its floor still tells of more", () => {
+    test("accepts a leader's entries in place of the lost ones, followed by a hole up to the old compaction point", () => {
       const over = (stream: Stream): Stream =>
         compacted(stream)
           .rotted('n2', 'snapshots')
@@ -222,7 +238,7 @@ describe('persisted-survives, of a disk that rotted', () => {
     });
   });
 
-  test('a log with a hole that a snapshot makes up for begins after that snapshot', () => {
+  test('a log whose hole is covered by a snapshot may begin after that snapshot', () => {
     const whole: Recovered = { ...voted, log: [2, 3], floor: floorAt(4, 2) };
     const covered = { ...whole, covered: [{ from: 3, to: 3 }] };
     const opening = (recovered: Recovered, snapshot = 4, rots = true): string | null =>
@@ -234,28 +250,28 @@ describe('persisted-survives, of a disk that rotted', () => {
     const neverSo = /^n2 recovered a log it never had: after 4/;
     expect(opening(whole)).toMatch(neverSo);
     expect(opening(covered, 3)).toMatch(neverSo);
-    expect(opening(covered, 4, false)).toMatch(/nothing rotted on its disk/);
-    // It died before it could say that it had stored that one.
+    expect(opening(covered, 4, false)).toMatch(/its disk had no bit rot/);
+    // The replica crashed before it could report that it had stored this snapshot.
     expect(opening({ ...covered, applied: 4 }, 3)).toBe(null);
     expect(opening({ ...covered, applied: 4 }, 5)).toMatch(neverSo);
-    // And there may be another hole behind it.
+    // The log may have another hole after the snapshot.
     const hole = { from: 6, to: 6, anchor: { index: 6, term: 3 } };
     const damaged = { ...covered, log: [2], damage: { holes: [hole], end: missing } };
     expect(opening(damaged)).toBe(null);
-    expect(opening(damaged, 3)).toMatch(/claims a log that begins after 4, and it began after 0$/);
-    expect(opening({ ...covered, log: [2] })).toMatch(/^n2 persisted entry 6 of term 3, never cut it/);
+    expect(opening(damaged, 3)).toMatch(/claims a log that begins after 4, but it began after 0$/);
+    expect(opening({ ...covered, log: [2] })).toMatch(/^n2 persisted entry 6 of term 3, never truncated it/);
   });
 
-  test('damage where nothing rotted is a false alarm', () => {
+  test('rejects a damage report from a disk that had no bit rot', () => {
     const reported = (tell: (stream: Stream) => Stream): string | null =>
       found((stream) => tell(written(stream)).crashed('n2').opened('n2', holes));
-    const expected = 'n2 says that its log is damaged, and nothing rotted on its disk: block 2';
+    const expected = 'n2 reports that its log is damaged, but its disk had no bit rot: block 2';
     expect(reported((stream) => stream)).toBe(expected);
     expect(reported((stream) => stream.rotted('n1'))).toBe(expected);
     expect(reported((stream) => stream.rotted('n2'))).toBe(null);
   });
 
-  test('what rotted may show long after, when it is read', () => {
+  test('accepts a damage report after any number of clean reopens, because rot may be detected only on read', () => {
     const whole: Recovered = { ...voted, log: [1, 1, 2, 2, 2, 3] };
     const foundAfter = (openings: number): string | null =>
       found((stream) => {
@@ -266,7 +282,7 @@ describe('persisted-survives, of a disk that rotted', () => {
     expect([foundAfter(0), foundAfter(1), foundAfter(5)]).toEqual([null, null, null]);
   });
 
-  test('a write under way may be there or not, and nothing else', () => {
+  test('accepts an end of the log from before or after a pending write, but no other end', () => {
     const recovered = (end: { index: number; term: number }, recoveredTerm = 3): string | null =>
       found((stream) =>
         written(stream)
@@ -285,7 +301,7 @@ describe('persisted-survives, of a disk that rotted', () => {
     expect(recovered({ index: 4, term: 2 })).toMatch(/an end at entry 4 of term 2/);
   });
 
-  test('a lost end shows what it had cut off, as it once was, and a hole does not', () => {
+  test('accepts truncated entries that reappear after a lost tail, but not before a hole', () => {
     const cut = (recovered: Recovered): string | null =>
       found((stream) =>
         written(stream)
@@ -305,11 +321,11 @@ describe('persisted-survives, of a disk that rotted', () => {
         log: [1, 1, 2, 2, 2],
         damage: { holes: [{ from: 6, to: 6, anchor: { index: 6, term: 3 } }], end: { index: 6, term: 3 } },
       }),
-    ).toMatch(/claims entry 5 of term 2, and it was one of term 3$/);
+    ).toMatch(/claims entry 5 of term 2, but that entry had term 3$/);
     expect(cut({ log: [1, 1, 2], damage: { holes: [{ from: 4, to: 4, anchor: end }], end } })).toBe(null);
   });
 
-  test('what is missing is said again at every opening, until it is repaired', () => {
+  test('requires missing entries to be reported after every reopen until they are repaired', () => {
     const then = (first: Recovered, tell: (stream: Stream) => Stream): string | null =>
       found((stream) => tell(rotten(stream).opened('n2', first)));
     const noted = (stream: Stream): Stream => stream.wroteDurably('n2', { ...voted, missing }).crashed('n2');
@@ -323,7 +339,7 @@ describe('persisted-survives, of a disk that rotted', () => {
     );
     const prefix: Recovered = { ...voted, log: [1, 1, 2] };
     expect(then(lostTail, (stream) => stream.crashed('n2').opened('n2', prefix))).toMatch(
-      /^n2 lost what it held up to entry 6 of term 3, .* ends at 3, and does not say that so much is missing$/,
+      /^n2 lost entries that it held up to entry 6 of term 3, .* ends at 3, and does not report all of them as missing$/,
     );
     expect(
       then(lostTail, (stream) => notedUnknown(stream).opened('n2', { ...prefix, missing: unknown })),
@@ -336,14 +352,14 @@ describe('persisted-survives, of a disk that rotted', () => {
           .crashed('n2')
           .opened('n2', { ...prefix, missing: tooLittle }),
       ),
-    ).toMatch(/does not say that so much is missing$/);
+    ).toMatch(/does not report all of them as missing$/);
     const repaired = (stream: Stream): Stream => noted(stream.repaired('n2', 3, 6));
     const whole: Recovered = { ...voted, log: [1, 1, 2, 2, 2, 3], missing };
     expect(then(holes, (stream) => repaired(stream).opened('n2', whole))).toBe(null);
     expect(then(holes, (stream) => repaired(stream).opened('n2', { ...prefix, log: [1, 1] }))).not.toBe(null);
   });
 
-  test('after the leader took the place of what was missing, that is the log', () => {
+  test("expects the leader's entries once they have replaced the missing ones", () => {
     const replaced = (recovered: readonly number[]): string | null =>
       found((stream) =>
         rotten(stream)
@@ -356,17 +372,17 @@ describe('persisted-survives, of a disk that rotted', () => {
       );
     expect(replaced([1, 1, 4])).toBe(null);
     expect(replaced([1, 1])).toMatch(/^n2 persisted entry 3 of term 4/);
-    expect(replaced([1, 1, 2, 2, 2, 3])).toMatch(/recovered one of term 2 in its place$/);
+    expect(replaced([1, 1, 2, 2, 2, 3])).toMatch(/recovered an entry of term 2 at that index$/);
   });
 
-  test('only promises that rotted may make another server, and never one that was there', () => {
+  test('accepts a new incarnation only if the hard state, identity or floor was damaged, and never a reused one', () => {
     const lost = (what: RottenFiles, incarnation: string): string | null =>
       found((stream) =>
         written(stream.opened('n1')).rotted('n2', what).crashed('n2').opened('n2', { incarnation, boot: 1 }),
       );
     for (const what of ['hard-state', 'identity', 'floor'] as const) expect(lost(what, 'other')).toBe(null);
-    expect(lost('hard-state', 'disk-of-n1')).toMatch(/having lost the disk of disk-of-n2$/);
-    expect(lost('blocks', 'other')).toMatch(/having lost the disk of disk-of-n2$/);
+    expect(lost('hard-state', 'disk-of-n1')).toMatch(/having lost the storage of disk-of-n2$/);
+    expect(lost('blocks', 'other')).toMatch(/having lost the storage of disk-of-n2$/);
   });
 });
 
@@ -391,19 +407,22 @@ describe('damage-remembered', () => {
 
   test.each<[string, Recovered]>([
     ['holes', holes],
-    ['a lost end', lostTail],
-  ])('with %s a vote goes to whoever holds as much as was promised', (_name, recovered) => {
-    expect(votes(recovered, 6, 3)).toBe(null);
-    expect(votes(recovered, 4, 4)).toBe(null);
-    expect(votes(recovered, 9, 3)).toBe(null);
-    expect(votes(recovered, 5, 3)).toBe(
-      'n2 granted n3, whose log ends with entry 5 of term 3, its vote in term 4 ' +
-        'while it lacks what it held up to entry 6 of term 3',
-    );
-    expect(votes(recovered, 9, 2)).toMatch(/^n2 granted n3, whose log ends with entry 9 of term 2/);
-  });
+    ['a lost tail', lostTail],
+  ])(
+    'with %s, a replica may vote only for a candidate at least as up to date as its log before the damage',
+    (_name, recovered) => {
+      expect(votes(recovered, 6, 3)).toBe(null);
+      expect(votes(recovered, 4, 4)).toBe(null);
+      expect(votes(recovered, 9, 3)).toBe(null);
+      expect(votes(recovered, 5, 3)).toBe(
+        'n2 voted for n3, whose log ends with entry 5 of term 3, in term 4 ' +
+          'while it is missing entries that it held up to entry 6 of term 3',
+      );
+      expect(votes(recovered, 9, 2)).toMatch(/^n2 voted for n3, whose log ends with entry 9 of term 2/);
+    },
+  );
 
-  test('a refusal is free, and so is a vote of a disk that is whole', () => {
+  test('accepts a refused vote from a damaged replica, and any vote from an intact one', () => {
     const refused = (stream: Stream): Stream =>
       rotten(stream).opened('n2', holes).received('n2', 'n3', asks(2, 1)).sent('n2', 'n3', vote(4, false));
     expect(found(refused)).toBe(null);
@@ -417,10 +436,11 @@ describe('damage-remembered', () => {
     ).toBe(null);
   });
 
-  test('nobody campaigns until it holds as much again, repaired or replaced', () => {
+  test('reports a replica that campaigns before its lost entries are repaired or superseded', () => {
     const campaigns = (tell: (stream: Stream) => Stream, recovered = holes): string | null =>
       found((stream) => tell(rotten(stream).opened('n2', recovered)).sent('n2', 'n1', requestVote(5)));
-    const expected = 'n2 campaigned in term 5 while it lacks what it held up to entry 6 of term 3';
+    const expected =
+      'n2 campaigned in term 5 while it is missing entries that it held up to entry 6 of term 3';
     expect(campaigns((stream) => stream)).toBe(expected);
     expect(campaigns((stream) => stream.crashed('n2').opened('n2', holes))).toBe(expected);
     expect(campaigns((stream) => stream.repaired('n2', 3, 6))).toBe(null);
@@ -436,7 +456,7 @@ describe('damage-remembered', () => {
     );
   });
 
-  test('an emptied disk owes nothing', () => {
+  test('does not restrict a replica whose disk was wiped after the damage', () => {
     expect(
       found((stream) =>
         rotten(stream)
@@ -456,35 +476,35 @@ describe('damage-repaired', () => {
   const step = (stream: Stream, lacks?: typeof missing): Stream =>
     stream.step('n2', { term: 3, vote: 'n1', ...(lacks === undefined ? {} : { missing: lacks }) });
 
-  test('wants damage to be found', () => {
+  test('fails if no damage was ever detected', () => {
     expect(found((stream) => stream.opened('n2', { ...voted, log: [1, 1, 2, 2, 2, 3] }))).toBe(
-      'no log was ever found damaged',
+      'no replica ever detected damage in its log',
     );
   });
 
-  test('wants all of it back, and the replica to know it', () => {
+  test('requires all lost entries to be recovered, and the replica to stop reporting them as missing', () => {
     expect(found((stream) => step(stream.opened('n2', holes), missing))).toBe(
-      'n2 lost what it held up to entry 6 of term 3, and never got it back',
+      'n2 lost entries that it held up to entry 6 of term 3, and never recovered them',
     );
     expect(found((stream) => step(stream.opened('n2', holes).repaired('n2', 3, 6), missing))).toBe(
-      'n2 holds again as much as it had, and still says that entries are missing',
+      'n2 has recovered its lost entries, but still reports that entries are missing',
     );
     expect(found((stream) => step(step(stream.opened('n2', holes), missing).repaired('n2', 3, 6)))).toBe(
       null,
     );
   });
 
-  test('misses nothing of a disk that was emptied since', () => {
+  test('ignores damage on a disk that was wiped afterwards', () => {
     const wiped = (stream: Stream): Stream =>
       step(stream.opened('n2', holes), missing).crashed('n2').wiped('n2');
     expect(found((stream) => wiped(stream).opened('n2', { incarnation: 'other' }))).toBe(
-      'no log was ever found damaged',
+      'no replica ever detected damage in its log',
     );
   });
 });
 
-describe('of a log with something missing', () => {
-  test('no more is acknowledged than is held before it, until it is repaired', () => {
+describe('checkers on a log with missing entries', () => {
+  test('durable-before-send rejects an acknowledgement beyond the first hole until the log is repaired', () => {
     const said = (matchIndex: number, tell: (stream: Stream) => Stream = (stream) => stream): string | null =>
       sentence(new DurableBeforeSend(), (stream) =>
         tell(rotten(stream).opened('n2', holes)).sent('n2', 'n1', accepted(3, matchIndex)),
@@ -496,7 +516,7 @@ describe('of a log with something missing', () => {
     expect(said(7, (stream) => stream.repaired('n2', 3, 6))).toMatch(/but only entry 6 was durable$/);
   });
 
-  test('what was acknowledged before counts as long as votes are given by it, and no longer', () => {
+  test('commit-quorum counts lost entries as held only while the replica still votes as if it held them', () => {
     const commits = (tell: (stream: Stream) => Stream): string | null =>
       sentence(new CommitQuorum(), (stream) =>
         tell(
@@ -518,7 +538,7 @@ describe('of a log with something missing', () => {
     ).toMatch(/only n1 held it durably$/);
   });
 
-  test('an entry follows the end of what is held, and after a repair that of all of it', () => {
+  test('log-matching expects an append after the last intact entry, and after the last entry once the log is repaired', () => {
     const writes = (index: number, tell: (stream: Stream) => Stream): string | null =>
       sentence(new LogMatching(), (stream) =>
         tell(rotten(stream).opened('n2', holes)).wrote('n2', { entries: [noop(index, 4)] }),
@@ -531,7 +551,7 @@ describe('of a log with something missing', () => {
     expect(writes(3, repaired)).toBe('n2 wrote entry 3 after the end of its log at 6');
   });
 
-  test('what nobody else holds is still the entry of that index and term', () => {
+  test('log-matching still knows the content of an entry whose only copy was lost to damage', () => {
     const again = (text: string): string | null =>
       sentence(new LogMatching(), (stream) =>
         rotten(stream)
@@ -543,7 +563,7 @@ describe('of a log with something missing', () => {
     expect(again('other')).toMatch(/both hold entry 4 of term 2, but with different contents$/);
   });
 
-  test('a configuration that was missing is in force again once it is repaired', () => {
+  test('configuration-overlap expects a missing configuration to be in force again once it is repaired', () => {
     const second = configured(4, 2, 'c1', votersOf('4.2', 'n1', 'n2'));
     const goesBy = (configuration: Parameters<Stream['step']>[1]['configuration'], isRepaired: boolean) =>
       sentence(new ConfigurationOverlap(), (stream) => {
@@ -560,12 +580,12 @@ describe('of a log with something missing', () => {
     expect(goesBy(first, false)).toBe(null);
     expect(goesBy(second.configuration, true)).toBe(null);
     expect(goesBy(second.configuration, false)).toMatch(
-      /goes by configuration 4.2, but the latest in its log is 1.1/,
+      /uses configuration 4.2, but the latest in its log is 1.1/,
     );
-    expect(goesBy(first, true)).toMatch(/goes by configuration 1.1, but the latest in its log is 4.2/);
+    expect(goesBy(first, true)).toMatch(/uses configuration 1.1, but the latest in its log is 4.2/);
   });
 
-  test('so is one that the floor of the log had, once the entries below are back', () => {
+  test('configuration-overlap expects the configuration of a lost compaction point again once the log is repaired', () => {
     const whole: Recovered = {
       ...voted,
       log: [],
@@ -582,7 +602,7 @@ describe('of a log with something missing', () => {
         return stream.step('n2', { term: 3, configuration: votersOf(id, 'n1', 'n2', 'n3') });
       });
     expect(goesBy('1.1', true)).toBe(null);
-    expect(goesBy('1.1', false)).toMatch(/goes by configuration 1.1, but the latest in its log is 0.0/);
-    expect(goesBy('4.2', true)).toMatch(/goes by configuration 4.2, but the latest in its log is 1.1/);
+    expect(goesBy('1.1', false)).toMatch(/uses configuration 1.1, but the latest in its log is 0.0/);
+    expect(goesBy('4.2', true)).toMatch(/uses configuration 4.2, but the latest in its log is 1.1/);
   });
 });

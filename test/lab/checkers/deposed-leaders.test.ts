@@ -12,7 +12,7 @@ const leading = (term: number, now: number, clockAnomalies = 0): RaftState =>
     options,
   }) as unknown as RaftState;
 
-it('a leader that goes on for long after another was elected is a violation', () => {
+it('deposed-leaders reports a leader that keeps leading long after another leader was elected', () => {
   const checker = new DeposedLeaders();
   const step = (replica: string, state: RaftState) =>
     checker.observe({ kind: 'replica', replica, atMs: 7, observation: { kind: 'step', state } });
@@ -20,18 +20,19 @@ it('a leader that goes on for long after another was elected is a violation', ()
   expect(step('n1', leading(1, 5_000))).toBeNull();
   expect(step('n2', leading(3, 0))).toBeNull();
   expect(step('n2', leading(3, 9_000))).toBeNull();
-  // From the first step that it makes by then, and anew where its clock is not to be trusted.
+  // The deadline starts at the old leader's first step after the election, and restarts after a clock
+  // anomaly.
   expect(step('n1', leading(1, 6_000))).toBeNull();
   expect(step('n1', leading(1, 6_600))).toBeNull();
   expect(step('n1', leading(1, 9_000, 1))).toBeNull();
   expect(step('n1', leading(1, 9_601, 1))).toEqual({
     checker: 'deposed-leaders',
-    sentence: 'n1 still leads term 1, 600 ms after somebody was elected in term 3',
+    sentence: 'n1 still leads term 1, 600 ms after another leader was elected in term 3',
     atMs: 7,
   });
 });
 
-it('one that led on for a moment may lead again', () => {
+it('deposed-leaders accepts a briefly stale leader that is elected again in a later term', () => {
   const checker = new DeposedLeaders();
   const step = (replica: string, state: RaftState) =>
     checker.observe({ kind: 'replica', replica, atMs: 7, observation: { kind: 'step', state } });

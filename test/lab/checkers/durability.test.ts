@@ -28,7 +28,9 @@ function sentence(checker: Checker, tell: (stream: Stream) => Stream): string | 
 
 describe('durable-before-send', () => {
   const found = (tell: (stream: Stream) => Stream): string | null => sentence(new DurableBeforeSend(), tell);
-  /** n2 has written this, says that to n1 before it is durable, and again after. */
+  /**
+   * Runs the checker twice: n2 sends the message to n1 while the write is pending, and after it is durable.
+   */
   const beforeAndAfter = (written: Parameters<Stream['wrote']>[1], message: Message): (string | null)[] => [
     found((stream) => stream.opened('n2').wrote('n2', written).sent('n2', 'n1', message)),
     found((stream) => stream.opened('n2').wroteDurably('n2', written).sent('n2', 'n1', message)),
@@ -36,26 +38,26 @@ describe('durable-before-send', () => {
 
   test.each([
     ['a granted vote', vote(4), { term: 4, vote: 'n1' }, 'n2 granted n1 its vote in term 4'],
-    ['a request for votes', requestVote(4), { term: 4, vote: 'n2' }, 'n2 asked n1 for its vote in term 4'],
-    ['a heartbeat', heartbeat(4), { term: 4, vote: 'n2' }, 'n2 led n1 in term 4'],
-    ['an append', append(4), { term: 4, vote: 'n2' }, 'n2 led n1 in term 4'],
-  ])('%s needs the vote durable', (_name, message, hardState, did) => {
+    ['a vote request', requestVote(4), { term: 4, vote: 'n2' }, 'n2 asked n1 for its vote in term 4'],
+    ['a heartbeat', heartbeat(4), { term: 4, vote: 'n2' }, 'n2 sent a message as leader to n1 in term 4'],
+    ['an append', append(4), { term: 4, vote: 'n2' }, 'n2 sent a message as leader to n1 in term 4'],
+  ])('%s may be sent only once the vote is durable', (_name, message, hardState, did) => {
     expect(beforeAndAfter(hardState, message)).toEqual([`${did}, but only term 0 was durable`, null]);
   });
 
-  test('a vote durable for somebody else, or for nobody, is no such vote', () => {
+  test('reports a granted vote when the durable vote is for another candidate or is empty', () => {
     expect(beforeAndAfter({ term: 4, vote: 'n3' }, vote(4))[1]).toBe(
-      'n2 granted n1 its vote in term 4, but its durable vote of that term was for n3',
+      'n2 granted n1 its vote in term 4, but its durable vote in that term was for n3',
     );
-    expect(beforeAndAfter({ term: 4 }, vote(4))[1]).toMatch(/of that term was not given/);
+    expect(beforeAndAfter({ term: 4 }, vote(4))[1]).toMatch(/in that term was empty/);
   });
 
   test.each([
     ['an accepted append', accepted(2, 2), 'AppendEntriesResponse'],
-    ['a heartbeat answer', heartbeatAnswer(2, 2), 'HeartbeatResponse'],
-  ])('%s needs term and entries durable', (_name, message, kind) => {
+    ['a heartbeat response', heartbeatAnswer(2, 2), 'HeartbeatResponse'],
+  ])('%s may be sent only once the term and entries are durable', (_name, message, kind) => {
     const entries = [noop(1, 2), command(2, 2)];
-    const said = `n2 told n1 in ${kind} of term 2 that it holds up to entry 2`;
+    const said = `n2 reported to n1 in ${kind} of term 2 that it holds up to entry 2`;
     expect(beforeAndAfter({ term: 2, entries }, message)).toEqual([
       `${said}, but only term 0 was durable`,
       null,
@@ -71,7 +73,7 @@ describe('durable-before-send', () => {
     ).toBe(`${said}, but only entry 1 was durable`);
   });
 
-  test('entries about to be cut are not durable, though written once', () => {
+  test('does not count persisted entries as durable if a pending write truncates them', () => {
     expect(
       found((stream) =>
         stream
@@ -83,7 +85,7 @@ describe('durable-before-send', () => {
     ).toMatch(/but only entry 1 was durable/);
   });
 
-  test('a match index where the leader holds another entry, or none', () => {
+  test('reports a match index at which the leader holds a different entry or none', () => {
     const against = (...leaders: Parameters<typeof noop>[]): string | null =>
       found((stream) =>
         stream
@@ -94,7 +96,9 @@ describe('durable-before-send', () => {
           .wroteDurably('n2', { term: 3, entries: [noop(1, 2), noop(2, 2)] })
           .sent('n2', 'n1', accepted(3, 2)),
       );
-    expect(against([1, 2], [2, 3])).toMatch(/but its entry there is of term 2, and that of n1 is of term 3$/);
+    expect(against([1, 2], [2, 3])).toMatch(
+      /but its entry at that index has term 2, and the entry of n1 has term 3$/,
+    );
     expect(against([1, 2])).toMatch(/and the log of n1 ends at 1$/);
     expect(against([1, 2], [2, 2])).toBe(null);
   });
@@ -103,13 +107,13 @@ describe('durable-before-send', () => {
     ['a refused vote', vote(9, false)],
     ['a pre-vote', preVote(9)],
     ['a rejected append', rejected(9)],
-    ['an answer that holds nothing', heartbeatAnswer(9, 0)],
-    ['what is verified but not claimed', accepted(9, 0, 5)],
-  ])('%s promises nothing', (_name, message) => {
+    ['a response with match index 0', heartbeatAnswer(9, 0)],
+    ['a response with only a verified index', accepted(9, 0, 5)],
+  ])('%s may be sent before the write is durable', (_name, message) => {
     expect(beforeAndAfter({ term: 9 }, message)).toEqual([null, null]);
   });
 
-  test('what was recovered is durable', () => {
+  test('treats the recovered vote and log as durable', () => {
     expect(
       found((stream) =>
         stream
@@ -120,7 +124,7 @@ describe('durable-before-send', () => {
     ).toBe(null);
   });
 
-  test('an acknowledged write of an earlier boot is not one of this boot', () => {
+  test('does not treat a write that was pending in an earlier boot as durable', () => {
     expect(
       found((stream) =>
         stream
@@ -133,7 +137,7 @@ describe('durable-before-send', () => {
     ).toMatch(/only term 0 was durable/);
   });
 
-  test('nothing is said before the storage is open', () => {
+  test('reports a message sent before the storage is open', () => {
     expect(found((stream) => stream.sent('n2', 'n1', vote(4)))).toBe(
       'n2 sent VoteResponse before it opened its storage',
     );
@@ -143,7 +147,10 @@ describe('durable-before-send', () => {
 describe('persisted-survives', () => {
   type Recovered = Parameters<Stream['opened']>[1];
   const found = (tell: (stream: Stream) => Stream): string | null => sentence(new PersistedSurvives(), tell);
-  /** Durable: term 2 with a vote for n1, entries of terms 1 2 2. Under way: a cut at 3, then terms 3 3. */
+  /**
+   * Crashes n1 and checks what it recovers. Durable before the crash: term 2, a vote for n1, and entries of
+   * terms 1 2 2. Pending: a truncation from index 3, then two entries of term 3.
+   */
   const recovering = (recovered: Recovered): string | null =>
     found((stream) =>
       stream
@@ -157,47 +164,55 @@ describe('persisted-survives', () => {
     );
 
   test.each<[string, Recovered]>([
-    ['all that was acknowledged', { term: 2, vote: 'n1', log: [1, 2, 2] }],
-    ['a hard state ahead of its write', { term: 3, log: [1, 2, 2] }],
-    ['the first write under way too', { term: 3, log: [1, 2] }],
-    ['the second too', { term: 3, log: [1, 2, 3] }],
-    ['all of them', { term: 3, log: [1, 2, 3, 3] }],
-  ])('it may recover %s', (_name, recovered) => {
+    ['exactly the acknowledged writes', { term: 2, vote: 'n1', log: [1, 2, 2] }],
+    ['the hard state of a pending write without its truncation', { term: 3, log: [1, 2, 2] }],
+    ['the first pending write as well', { term: 3, log: [1, 2] }],
+    ['the first two pending writes as well', { term: 3, log: [1, 2, 3] }],
+    ['all pending writes as well', { term: 3, log: [1, 2, 3, 3] }],
+  ])('accepts a storage that recovers %s', (_name, recovered) => {
     expect(recovering(recovered)).toBe(null);
   });
 
   test.each<[string, Recovered, RegExp]>([
     [
-      'less than acknowledged',
+      'fewer entries than it acknowledged',
       { term: 2, vote: 'n1', log: [1] },
-      /^n1 persisted entry 2 of term 2, never cut it, and recovered a log that ends at 1$/,
+      /^n1 persisted entry 2 of term 2, never truncated it, but recovered a log that ends at 1$/,
     ],
-    ['nothing', { term: 2, vote: 'n1', log: [] }, /^n1 persisted entry 1 of term 1, never cut it/],
+    ['no entries', { term: 2, vote: 'n1', log: [] }, /^n1 persisted entry 1 of term 1, never truncated it/],
     [
-      'something else',
+      'an entry with a different term',
       { term: 2, vote: 'n1', log: [1, 1] },
-      /^n1 persisted entry 2 of term 2, .* recovered one of term 1 in its place$/,
+      /^n1 persisted entry 2 of term 2, .* recovered an entry of term 1 at that index$/,
     ],
-    ['a later write without the earlier', { term: 3, log: [1, 2, 2, 3] }, /^n1 recovered a log it never had/],
-    ['more than was ever written', { term: 3, log: [1, 2, 3, 3, 3] }, /^n1 recovered a log it never had/],
+    [
+      'a later pending write without an earlier one',
+      { term: 3, log: [1, 2, 2, 3] },
+      /^n1 recovered a log it never had/,
+    ],
+    [
+      'more entries than were ever written',
+      { term: 3, log: [1, 2, 3, 3, 3] },
+      /^n1 recovered a log it never had/,
+    ],
     [
       'an older term',
       { term: 1, log: [1, 2, 2] },
       /^n1 recovered term 1 with no vote, having persisted term 2 with a vote for n1$/,
     ],
     ['no vote', { term: 2, log: [1, 2, 2] }, /term 2 with no vote, having persisted term 2 with a vote/],
-    ['another vote', { term: 2, vote: 'n3', log: [1, 2, 2] }, /term 2 with a vote for n3/],
-    ['a term never written', { term: 9, log: [1, 2, 2] }, /^n1 recovered term 9/],
+    ['a different vote', { term: 2, vote: 'n3', log: [1, 2, 2] }, /term 2 with a vote for n3/],
+    ['a term that was never written', { term: 9, log: [1, 2, 2] }, /^n1 recovered term 9/],
     [
-      'another disk',
+      'a different incarnation',
       { incarnation: 'other' },
-      /^n1 came back as incarnation other, having lost the disk of disk-of-n1$/,
+      /^n1 restarted as incarnation other, having lost the storage of disk-of-n1$/,
     ],
-  ])('it may not recover %s', (_name, recovered, expected) => {
+  ])('rejects a storage that recovers %s', (_name, recovered, expected) => {
     expect(recovering(recovered)).toMatch(expected);
   });
 
-  test('what was recovered must survive the next crash', () => {
+  test('requires a recovered entry to survive the next crash', () => {
     expect(
       found((stream) =>
         stream
@@ -208,10 +223,10 @@ describe('persisted-survives', () => {
           .crashed('n1')
           .opened('n1', { log: [] }),
       ),
-    ).toMatch(/^n1 persisted entry 1 of term 1, never cut it/);
+    ).toMatch(/^n1 persisted entry 1 of term 1, never truncated it/);
   });
 
-  test('a storage reopened in a living process is judged alike', () => {
+  test('also checks a storage that is reopened without a crash', () => {
     expect(
       found((stream) =>
         stream
@@ -224,7 +239,7 @@ describe('persisted-survives', () => {
 });
 
 describe('acknowledged-writes', () => {
-  /** Client 0 was told that 7 is written to k; then this happened. */
+  /** Runs the checker on a history in which client 0's write of 7 to k was acknowledged. */
   const found = (tell: (stream: Stream) => Stream): string | null => {
     const history = new History();
     const write = history.call(0, { kind: 'write', key: 'k', value: 7 }, 10);
@@ -240,17 +255,17 @@ describe('acknowledged-writes', () => {
     command(index, 1, JSON.stringify({ kind: 'write', key: 'k', value }));
   const told = 'client 0 wrote 7 to k (operation 0, 10..20 ms) was acknowledged at 20 ms and is lost';
 
-  test('one that all replicas applied is safe', () => {
+  test('accepts an acknowledged write that all replicas applied', () => {
     expect(
       found((stream) => stream.applied('n1', noop(1, 1), set(2, 7)).applied('n2', noop(1, 1), set(2, 7))),
     ).toBe(null);
   });
 
-  test('one that nobody applied is lost', () => {
+  test('reports an acknowledged write that no replica applied', () => {
     expect(found((stream) => stream.applied('n1', set(1, 8)))).toBe(`${told}: no replica ever applied it`);
   });
 
-  test('one that was applied before every replica lost it is lost', () => {
+  test('reports a write that was applied once, but not again after all replicas restarted', () => {
     const twoCrashes = (stream: Stream): Stream =>
       stream
         .applied('n1', set(1, 7))
@@ -261,25 +276,25 @@ describe('acknowledged-writes', () => {
         .opened('n2');
     expect(found(twoCrashes)).toBe(`${told}: no running replica has applied entry 1 any more`);
     expect(found((stream) => twoCrashes(stream).applied('n1', set(1, 8)))).toBe(
-      `${told}: n1 applied something else as entry 1`,
+      `${told}: n1 applied a different command as entry 1`,
     );
     expect(found((stream) => twoCrashes(stream).applied('n1', set(1, 7)))).toBe(null);
   });
 
-  test('a replica that lags, or is down, loses nothing', () => {
+  test('accepts a replica that lags behind or is down', () => {
     expect(found((stream) => stream.applied('n1', set(1, 7)))).toBe(null);
     expect(found((stream) => stream.applied('n1', set(1, 7)).crashed('n2'))).toBe(null);
   });
 
-  test('a command applied at two indexes is found at once', () => {
+  test('reports a command that is applied at two indexes', () => {
     expect(found((stream) => stream.applied('n1', set(1, 7), set(2, 7)))).toBe(
       'the command that sets k to 7 was applied twice: as entry 1 and, on n1, as entry 2',
     );
   });
 
-  test('an entry that is no command of the workload', () => {
+  test('reports an applied entry that is not a command of the workload', () => {
     expect(found((stream) => stream.applied('n1', command(1, 1, '"what"')))).toBe(
-      'n1 applied entry 1, which is no command of the workload',
+      'n1 applied entry 1, which is not a command of the workload',
     );
   });
 });
@@ -296,7 +311,7 @@ describe('replica-equality', () => {
       return stream;
     });
 
-  test('different states at one index', () => {
+  test('reports different states at the same index', () => {
     expect(
       found([
         ['n1', 1, 10],
@@ -307,7 +322,7 @@ describe('replica-equality', () => {
     ).toBe('n2 and n1 have different states after entry 2 (digests 21 and 20)');
   });
 
-  test('equal states, at whatever time they are reached', () => {
+  test('accepts equal states that replicas reach at different times', () => {
     expect(
       found([
         ['n1', 1, 10],

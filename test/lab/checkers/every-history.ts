@@ -1,25 +1,25 @@
 import type { KvCall, KvResult, Operation } from '../../../lab/workload/history.ts';
 import { parsed } from './operations.ts';
 
-/** An operation without its times; no result: it never returns. */
+/** An operation without timing. A null result means that it never returns. */
 export interface Part {
   readonly call: KvCall;
   readonly result: KvResult | null;
 }
 
-/** A call or a return of the part at this place. */
+/** The call or the return of the operation at position `at`. */
 interface Moment {
   readonly at: number;
   readonly isReturn: boolean;
 }
 
-/** Written as for `drawn`, with `?` at the end when it never returns. */
+/** Parses an operation in the syntax of `parseHistory`. A trailing `?` means that it never returns. */
 export function part(text: string): Part {
   const { call, result } = parsed({ what: text.replace(/\?$/, ''), key: 'k' });
   return { call, result: text.endsWith('?') ? null : result };
 }
 
-/** Every choice of so many out of `all`, each as often as one likes, regardless of order. */
+/** Yields every combination of `count` elements from `all`, with repetition and regardless of order. */
 export function* choices<T>(all: readonly T[], count: number): Generator<T[]> {
   if (count === 0) {
     yield [];
@@ -31,9 +31,9 @@ export function* choices<T>(all: readonly T[], count: number): Generator<T[]> {
 }
 
 /**
- * Every way in which the parts can overlap, once. Which of two calls comes first matters only when a return
- * is between them, and the other way round; so calls without a return between them are in the order of
- * `parts`, and so are returns.
+ * Yields each distinct way in which the operations can overlap in time. The order of two calls matters only
+ * if a return lies between them, and vice versa. Consecutive calls are therefore generated only in the order
+ * of `parts`, and so are consecutive returns.
  */
 export function* everyHistory(parts: readonly Part[]): Generator<Operation[]> {
   const moments: Moment[] = [];
@@ -41,14 +41,14 @@ export function* everyHistory(parts: readonly Part[]): Generator<Operation[]> {
   function* extend(): Generator<Operation[]> {
     const last = moments.at(-1);
     if (phase.every((one) => one === 'ended')) {
-      // A call after all returns is of something that might as well not be.
+      // Skip histories that end with a call, because a call after all returns cannot affect the result.
       if (last?.isReturn) yield timed(parts, moments);
       return;
     }
     for (const [at, before] of phase.entries()) {
       const isReturn = before === 'running';
       if (before === 'ended' || (last?.isReturn === isReturn && last.at > at)) continue;
-      // Of two that are alike the first is called first.
+      // Identical operations are interchangeable, so always call the first one first.
       if (!isReturn && at > 0 && parts[at] === parts[at - 1] && phase[at - 1] === 'uncalled') continue;
       moments.push({ at, isReturn });
       phase[at] = isReturn || parts[at]?.result === null ? 'ended' : 'running';

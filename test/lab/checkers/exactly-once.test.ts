@@ -12,7 +12,7 @@ import type { SessionOutcome } from '../../../src/node/sessions/session-table.ts
 const codec = msgpackCodec<unknown>();
 const write = (value: number): KvCommand => ({ kind: 'write', key: 'k', value });
 
-/** What replicas do with entries of one session, told step by step to the checker. */
+/** Feeds the checkers with the entries of one session as replicas apply them. */
 class Told {
   readonly history = new History();
   readonly checkers = [
@@ -25,10 +25,13 @@ class Told {
     new AcknowledgedWrites(this.history, (payload) => codec.decode(payload)),
   ] as const;
   readonly found: (string | undefined)[] = [undefined, undefined];
-  /** The last entry with which each state machine was given a command. */
+  /** For each replica, the index of the last entry whose command reached the state machine. */
   readonly #gave = new Map<string, number>();
 
-  /** @param takesEffect - on the state machine; as the outcome says, unless told otherwise. */
+  /**
+   * @param takesEffect - Whether the command reaches the state machine. Default: true if the outcome is
+   *   `executed`.
+   */
   applied(
     replica: string,
     index: number,
@@ -56,14 +59,14 @@ class Told {
     });
   }
 
-  /** A write that came without a session. */
+  /** Reports that a replica applied a write that was sent without a session. */
   appliedPlainly(replica: string, index: number, value: number): this {
     const entry = { kind: 'command', index, term: 1, payload: codec.encode(write(value)) } as const;
     const observation = { kind: 'applied', entry, result: { kind: 'write', index } } as const;
     return this.#observe({ atMs: index, replica, kind: 'replica', observation });
   }
 
-  /** A client's write of this value, and how it ended. */
+  /** Records a client's write of this value, and its outcome, in the history. */
   client(value: number, ending: KvResult | 'failed' | 'unknown'): this {
     const operation = this.history.call(0, { kind: 'write', key: 'k', value }, 0);
     if (ending === 'failed') this.history.failed(operation, 'NotLeader', 1);
@@ -72,7 +75,9 @@ class Told {
     return this;
   }
 
-  /** What exactly-once found, at the end too. */
+  /**
+   * The message of the first exactly-once violation, including the end-of-run check. Null if there is none.
+   */
   get sentence(): string | null {
     return this.found[0] ?? this.checkers[0].finish(99)?.sentence ?? null;
   }
@@ -103,8 +108,8 @@ const refused = (reason: 'session-gone' | 'acknowledged'): SessionOutcome => ({
   why: 'so',
 });
 
-describe('exactly-once holds', () => {
-  it('of a retry that is answered with the first result, on every replica', () => {
+describe('exactly-once accepts', () => {
+  it('a retry that is answered with the first result on every replica', () => {
     const told = new Told();
     for (const replica of ['n1', 'n2'])
       told.applied(replica, 5, 7, executed(5)).applied(replica, 6, 7, repeated(5));
@@ -113,88 +118,88 @@ describe('exactly-once holds', () => {
     expect(told.found[1]).toBeUndefined();
   });
 
-  it('of an unknown outcome with and without an effect, and of a failure without one', () => {
+  it('an unknown outcome with or without an effect, and a failure without an effect', () => {
     const told = new Told().applied('n1', 5, 7, executed(5));
     told.client(7, 'unknown').client(8, 'unknown').client(9, 'failed');
     expect(told.sentence).toBeNull();
   });
 
-  it('of a refused retry', () => {
+  it('a refused retry', () => {
     const told = new Told().applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, refused('session-gone'));
     expect(told.client(7, 'unknown').sentence).toBeNull();
   });
 });
 
-describe('exactly-once catches', () => {
+describe('exactly-once reports', () => {
   it.each<[string, (told: Told) => Told, RegExp]>([
     [
-      'a second effect on the same replica',
+      'a command that takes effect twice on the same replica',
       (told) => told.applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, executed(6)),
       /^the command that sets k to 7 took effect twice: as entry 5 and, on n1, as entry 6$/,
     ],
     [
-      'a second effect on another replica, which had not seen the first',
+      'a command that takes effect again, at a later index, on another replica',
       (told) => told.applied('n1', 5, 7, executed(5)).applied('n2', 6, 7, executed(6)),
       /took effect twice: as entry 5 and, on n2, as entry 6$/,
     ],
     [
-      'a table that claims a repetition of what it let take effect',
+      'a session table that reports a repeat while the command takes effect again',
       (told) => told.applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, repeated(5), true),
-      /^n1, at entry 6, calls it repeated, and its state machine was given command$/,
+      /^n1, at entry 6, reports the outcome repeated, but its state machine received a command$/,
     ],
     [
-      'a table that claims an effect which was none',
+      'a session table that reports an execution that never reached the state machine',
       (told) => told.applied('n1', 5, 7, executed(5), false),
-      /calls it executed, and its state machine was given no command$/,
+      /reports the outcome executed, but its state machine received no command$/,
     ],
     [
-      'a retry answered with another result than the first',
+      'a retry that is answered with a result different from the first',
       (told) => told.applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, repeated(6)),
-      /answered .* with \{"kind":"write","index":6\}; its first result was .*"index":5\}, of entry 5$/,
+      /answered .* with \{"kind":"write","index":6\}; its first result was .*"index":5\}, from entry 5$/,
     ],
     [
-      'a retry answered with a result that nobody produced',
+      'a retry that is answered although the command was never executed',
       (told) => told.applied('n1', 6, 7, repeated(5)),
-      /and nobody ever applied it$/,
+      /but no replica ever applied it$/,
     ],
     [
-      'a replica that refuses what another executed',
+      'a replica that refuses an entry that another replica executed',
       (told) => told.applied('n1', 5, 7, executed(5)).applied('n2', 5, 7, refused('session-gone')),
-      /^n2, at entry 5, calls it refused \(session-gone\), and n1 executed$/,
+      /^n2, at entry 5, reports the outcome refused \(session-gone\), but n1 reported executed$/,
     ],
     [
-      'replicas that refuse for different reasons',
+      'replicas that refuse the same entry for different reasons',
       (told) =>
         told.applied('n1', 5, 7, refused('acknowledged')).applied('n2', 5, 7, refused('session-gone')),
-      /calls it refused \(session-gone\), and n1 refused \(acknowledged\)$/,
+      /reports the outcome refused \(session-gone\), but n1 reported refused \(acknowledged\)$/,
     ],
     [
-      'an acknowledgement without an effect',
+      'an acknowledged command that never took effect',
       (told) => told.client(7, { kind: 'write', index: 5 }),
-      /was acknowledged, and no replica applied it$/,
+      /was acknowledged, but no replica applied it$/,
     ],
     [
-      'an answer to the client that is not the first result',
+      'a client response that differs from the first result',
       (told) => told.applied('n1', 5, 7, executed(5)).client(7, { kind: 'write', index: 6 }),
-      /was answered \{"kind":"write","index":6\}; its first result was/,
+      /returned \{"kind":"write","index":6\}; its first result was/,
     ],
     [
-      'an effect of what failed',
+      'a command that took effect although it was reported as failed',
       (told) => told.applied('n1', 5, 7, executed(5)).client(7, 'failed'),
-      /said that it had no effect, and n1 applied it as entry 5$/,
+      /was reported as having no effect, but n1 applied it as entry 5$/,
     ],
   ])('%s', (_what, tell, sentence) => {
     expect(tell(new Told()).sentence).toMatch(sentence);
   });
 });
 
-it('acknowledged-writes counts what a session executed, and not its repetitions', () => {
+it('acknowledged-writes reports a session command that is executed at two indexes', () => {
   const twice = new Told().applied('n1', 5, 7, executed(5)).applied('n2', 6, 7, executed(6));
   expect(twice.found[1]).toMatch(/was applied twice: as entry 5 and, on n2, as entry 6$/);
 });
 
-it('leaves to others what was written without a session', () => {
+it('exactly-once ignores writes that were made without a session', () => {
   const result = { kind: 'write', index: 3 } as const;
-  expect(new Told().client(7, result).sentence).toMatch(/was acknowledged, and no replica applied it$/);
+  expect(new Told().client(7, result).sentence).toMatch(/was acknowledged, but no replica applied it$/);
   expect(new Told().appliedPlainly('n1', 3, 7).client(7, result).sentence).toBeNull();
 });

@@ -32,7 +32,7 @@ describe('a correct cluster', () => {
   });
 
   test.each(standard().map(({ name }, at) => [name, at] as const))(
-    'passes %s while disks rot where nobody reads: whose disk rots runs on',
+    'passes %s while its disks have bit rot in data that is never read',
     (_name, at) => {
       for (const story of [knownGood, knownGoodChanges]) {
         const checker = standard()[at];
@@ -46,7 +46,7 @@ describe('a correct cluster', () => {
 describe('election-safety', () => {
   const found = (tell: (stream: Stream) => Stream): string | null => sentence(new ElectionSafety(), tell);
 
-  test('two leaders of one term', () => {
+  test('reports two leaders in one term', () => {
     expect(
       found((stream) =>
         stream
@@ -61,13 +61,13 @@ describe('election-safety', () => {
     );
   });
 
-  test('a leader between two steps', () => {
+  test('reports a second leader that appears only in a role-changed event, between steps', () => {
     expect(
       found((stream) => stream.opened('n1').opened('n2').becameLeader('n1', 4).becameLeader('n2', 4)),
     ).toMatch(/two leaders in term 4/);
   });
 
-  test('a replica that leads the same term again after a restart', () => {
+  test('reports a replica that leads the same term again after a restart', () => {
     expect(
       found((stream) =>
         stream
@@ -80,7 +80,7 @@ describe('election-safety', () => {
     ).toMatch(/boot 2\) leads, and n1 .* boot 1\) has led/);
   });
 
-  test('leaders of different terms at one time are no violation', () => {
+  test('accepts simultaneous leaders in different terms', () => {
     expect(
       found((stream) =>
         stream
@@ -102,13 +102,13 @@ describe('leader-append-only', () => {
       .wrote('n1', { term: 2, vote: 'n1', entries: [noop(1, 2), command(2, 2)] })
       .step('n1', { role: 'leader', term: 2 });
 
-  test('a leader that cuts its log and leads on', () => {
+  test('reports a leader that truncates its log and remains leader', () => {
     expect(
       found((stream) => leading(stream).wrote('n1', { cutFrom: 2 }).step('n1', { role: 'leader', term: 2 })),
-    ).toBe('n1 cut its log from entry 2 on while it led term 2');
+    ).toBe('n1 truncated its log from entry 2 while it led term 2');
   });
 
-  test('one that steps down and cuts at once is right', () => {
+  test('accepts a leader that steps down and truncates its log in the same step', () => {
     expect(
       found((stream) =>
         leading(stream)
@@ -118,7 +118,7 @@ describe('leader-append-only', () => {
     ).toBe(null);
   });
 
-  test('a cut beyond the end removes nothing', () => {
+  test('accepts a truncation beyond the end of the log, which removes nothing', () => {
     expect(
       found((stream) => leading(stream).wrote('n1', { cutFrom: 3 }).step('n1', { role: 'leader', term: 2 })),
     ).toBe(null);
@@ -133,31 +133,31 @@ describe('log-matching', () => {
       .opened('n2')
       .wrote('n1', { entries: [configured(1, 1), command(2, 2, 'x')] });
 
-  test('one index and term with two contents', () => {
+  test('reports two different commands with the same index and term', () => {
     expect(
       found((stream) => n1(stream).wrote('n2', { entries: [configured(1, 1), command(2, 2, 'y')] })),
     ).toBe('n2 and n1 both hold entry 2 of term 2, but with different contents');
   });
 
-  test('two configurations of one index and term', () => {
+  test('reports two different configuration entries with the same index and term', () => {
     expect(found((stream) => n1(stream).wrote('n2', { entries: [configured(1, 1, 'c2')] }))).toMatch(
       /different contents/,
     );
   });
 
-  test('a no-op where the other has a command', () => {
+  test('reports a no-op and a command with the same index and term', () => {
     expect(found((stream) => n1(stream).wrote('n2', { entries: [configured(1, 1), noop(2, 2)] }))).toMatch(
       /different contents/,
     );
   });
 
-  test('the same entry behind different ones', () => {
+  test('reports the same entry following different entries in two logs', () => {
     expect(found((stream) => n1(stream).wrote('n2', { entries: [noop(1, 2), command(2, 2, 'x')] }))).toBe(
-      'n2 and n1 both hold entry 2 of term 2, but entry 1 before it is of term 2 on n2 and of term 1 on n1',
+      'n2 and n1 both hold entry 2 of term 2, but the preceding entry 1 has term 2 on n2 and term 1 on n1',
     );
   });
 
-  test('a gap, an overlap, and a term that goes back', () => {
+  test('reports an append that leaves a gap, overlaps the log, or has a lower term', () => {
     const next = (...entries: Parameters<typeof command>): string | null =>
       found((stream) => n1(stream).wrote('n1', { entries: [command(...entries)] }));
     expect(next(4, 2)).toBe('n1 wrote entry 4 after the end of its log at 2');
@@ -166,7 +166,7 @@ describe('log-matching', () => {
     expect(next(3, 2)).toBe(null);
   });
 
-  test('a log recovered with another entry in its middle', () => {
+  test('reports a recovered log with a different entry in the middle', () => {
     expect(
       found((stream) =>
         n1(stream)
@@ -176,11 +176,11 @@ describe('log-matching', () => {
           .opened('n1', { log: [2, 2] }),
       ),
     ).toBe(
-      'n1 recovered entry 2 of term 2 behind an entry of term 2, but it was written behind one of term 1',
+      'n1 recovered entry 2 of term 2 after an entry of term 2, but it was written after an entry of term 1',
     );
   });
 
-  test('a place that a crash emptied may be written anew, unless someone else has its entry', () => {
+  test('allows an entry lost in a crash to be rewritten differently, unless another replica holds it', () => {
     const rewritten = (stream: Stream): Stream =>
       stream
         .crashed('n1')
@@ -203,7 +203,7 @@ describe('leader-completeness', () => {
       .wrote('n1', { term: 2, vote: 'n1', entries: [configured(1, 1), noop(2, 2)] })
       .step('n1', { role: 'leader', term: 2, commit: 2 });
 
-  test('a later leader whose log ends before a committed entry', () => {
+  test('reports a later leader whose log ends before a committed entry', () => {
     expect(
       found((stream) =>
         committed(stream)
@@ -213,17 +213,19 @@ describe('leader-completeness', () => {
     ).toBe('n2 leads term 3 without committed entry 2 of term 2: its log ends at 1');
   });
 
-  test('a later leader with another entry in the place of a committed one', () => {
+  test('reports a later leader with a different entry at a committed index', () => {
     expect(
       found((stream) =>
         committed(stream)
           .wrote('n2', { term: 3, entries: [configured(1, 1), noop(2, 3)] })
           .step('n2', { role: 'leader', term: 3 }),
       ),
-    ).toBe('n2 leads term 3 without committed entry 2 of term 2: its log has one of term 3 there');
+    ).toBe(
+      'n2 leads term 3 without committed entry 2 of term 2: its log has an entry of term 3 at that index',
+    );
   });
 
-  test('an entry committed in an earlier term while a leader without it leads', () => {
+  test('reports an entry committed in an earlier term while a later leader lacks it', () => {
     expect(
       found((stream) =>
         committed(stream)
@@ -232,10 +234,12 @@ describe('leader-completeness', () => {
           .wrote('n1', { entries: [command(3, 2)] })
           .step('n1', { role: 'leader', term: 2, commit: 3 }),
       ),
-    ).toBe('n2 leads term 3 without committed entry 3 of term 2: its log has one of term 3 there');
+    ).toBe(
+      'n2 leads term 3 without committed entry 3 of term 2: its log has an entry of term 3 at that index',
+    );
   });
 
-  test('a leader of an earlier term, elected late, owes nothing', () => {
+  test('does not require a leader that is elected late to hold entries committed in later terms', () => {
     expect(
       found((stream) =>
         stream
@@ -252,7 +256,7 @@ describe('leader-completeness', () => {
 describe('state-machine-safety', () => {
   const found = (tell: (stream: Stream) => Stream): string | null => sentence(new StateMachineSafety(), tell);
 
-  test('different entries at one index', () => {
+  test('reports different entries applied at the same index', () => {
     const other = (entry: ReturnType<typeof command>): string | null =>
       found((stream) =>
         stream
@@ -262,21 +266,21 @@ describe('state-machine-safety', () => {
           .applied('n2', entry),
       );
     expect(other(command(1, 3, 'x'))).toBe(
-      'n2 applied entry 1 of term 3, but n1 applied the one of term 2 at 3 ms',
+      'n2 applied entry 1 of term 3, but n1 applied an entry of term 2 at 3 ms',
     );
     expect(other(command(1, 2, 'y'))).toMatch(/but n1 applied another entry of the same term 2/);
     expect(other(noop(1, 2))).toMatch(/another entry of the same term/);
     expect(other(command(1, 2, 'x'))).toBe(null);
   });
 
-  test('a gap, and an entry applied twice', () => {
+  test('reports a skipped entry and an entry that is applied twice', () => {
     const then = (index: number): string | null =>
       found((stream) => stream.opened('n1').applied('n1', command(1, 1)).applied('n1', command(index, 1)));
-    expect(then(3)).toBe('n1 applied entry 3 too early: the last one its state machine had was 1');
-    expect(then(1)).toBe('n1 applied entry 1 again: the last one its state machine had was 1');
+    expect(then(3)).toBe('n1 applied entry 3 too early: the last entry applied to its state machine was 1');
+    expect(then(1)).toBe('n1 applied entry 1 again: the last entry applied to its state machine was 1');
   });
 
-  test('a new process begins again, and must apply the same', () => {
+  test('requires a restarted process to apply the same entries again from the start', () => {
     const again = (entry: ReturnType<typeof command>): string | null =>
       found((stream) =>
         stream
@@ -288,12 +292,12 @@ describe('state-machine-safety', () => {
       );
     expect(again(command(1, 1, 'x'))).toBe(null);
     expect(again(command(1, 2, 'x'))).toMatch(
-      /n1 applied entry 1 of term 2, but n1 applied the one of term 1/,
+      /n1 applied entry 1 of term 2, but n1 applied an entry of term 1/,
     );
     expect(again(command(2, 1, 'x'))).toMatch(/too early/);
   });
 
-  test('a reopened storage keeps the state machine, which must go on', () => {
+  test('requires the state machine to continue at the next index after the storage is reopened', () => {
     const reopened = (index: number): string | null =>
       found((stream) =>
         stream
@@ -306,7 +310,7 @@ describe('state-machine-safety', () => {
     expect(reopened(1)).toMatch(/again/);
   });
 
-  test('after a stop a new node begins again in the same process', () => {
+  test('allows a new node in the same process to apply from the start after the old node stopped', () => {
     expect(
       found((stream) =>
         stream
@@ -330,7 +334,7 @@ describe('monotone', () => {
         .step('n1', seen),
     );
 
-  test('what goes back within a boot', () => {
+  test('reports a term, vote, commit index or applied index that regresses within a boot', () => {
     expect(then({ term: 3, commit: 7, applied: 6 })).toBe('n1 went from term 4 back to term 3');
     expect(then({ term: 4, vote: 'n3', commit: 7, applied: 6 })).toBe(
       'n1 had a vote for n2 in term 4 and now has a vote for n3',
@@ -344,12 +348,12 @@ describe('monotone', () => {
     );
   });
 
-  test('what goes forward', () => {
+  test('accepts a term, commit index and applied index that advance', () => {
     expect(then({ term: 4, vote: 'n2', commit: 8, applied: 7 })).toBe(null);
     expect(then({ term: 5, vote: 'n3', commit: 7, applied: 6 })).toBe(null);
   });
 
-  test('a core below what the storage recovered', () => {
+  test('reports a core whose term or vote contradicts the recovered hard state', () => {
     expect(found((stream) => stream.opened('n1', { term: 3 }).step('n1', { term: 2 }))).toMatch(
       /from term 3 back to term 2/,
     );
@@ -358,7 +362,7 @@ describe('monotone', () => {
     ).toMatch(/had a vote for n2 in term 3 and now has a vote for n1/);
   });
 
-  test('unsaid and not durable, a term may be lost in a crash', () => {
+  test('allows a crash to lose a term that was neither sent nor durable', () => {
     expect(
       found((stream) =>
         stream.opened('n1').step('n1', { term: 4 }).crashed('n1').opened('n1').step('n1', { term: 0 }),
@@ -366,19 +370,19 @@ describe('monotone', () => {
     ).toBe(null);
   });
 
-  test('a promise given in a term that the replica came back without', () => {
+  test('reports a replica that restarts without the term or vote that it had sent', () => {
     const back = (seen: Parameters<Stream['opened']>[1]): string | null =>
       found((stream) => stream.opened('n1').sent('n1', 'n2', vote(4)).crashed('n1').opened('n1', seen));
-    expect(back({ term: 3 })).toBe('n1 made promises in term 4 and came back in term 3');
-    expect(back({ term: 4 })).toBe('n1 told n2 its vote of term 4 and came back with no vote');
-    expect(back({ term: 4, vote: 'n3' })).toBe(
-      'n1 told n2 its vote of term 4 and came back with a vote for n3',
+    expect(back({ term: 3 })).toBe(
+      'n1 voted, led or acknowledged entries in term 4, but restarted in term 3',
     );
+    expect(back({ term: 4 })).toBe('n1 voted for n2 in term 4, but restarted with no vote');
+    expect(back({ term: 4, vote: 'n3' })).toBe('n1 voted for n2 in term 4, but restarted with a vote for n3');
     expect(back({ term: 4, vote: 'n2' })).toBe(null);
     expect(back({ term: 5 })).toBe(null);
   });
 
-  test('a second vote in one term, also after a restart, also its own', () => {
+  test('reports a second vote in one term after a restart, including a vote for itself', () => {
     const twice = (second: (stream: Stream) => Stream): string | null =>
       found((stream) =>
         second(
@@ -394,7 +398,7 @@ describe('monotone', () => {
     expect(twice((stream) => stream.sent('n1', 'n3', vote(5)))).toBe(null);
   });
 
-  test('a boot number used again, unless the disk is another', () => {
+  test('reports a reused boot number, unless the incarnation is new', () => {
     expect(found((stream) => stream.opened('n1', { boot: 2 }).opened('n1', { boot: 2 }))).toBe(
       'n1 opened with boot 2, after boot 2',
     );

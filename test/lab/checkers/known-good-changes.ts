@@ -3,14 +3,15 @@ import { accepted, heartbeat, requestVote, vote } from './messages.ts';
 import type { Stream } from './stream.ts';
 import { command, configured, floorAt, memberOf, noop, snapshotAt, votersOf } from './stream.ts';
 
-/** n3, once its disk was emptied. */
+/** The member identity of n3 after its disk is wiped. */
 const n3again = { id: 'n3', incarnation: 'emptied' };
 const [n1, n2] = [memberOf('n1'), memberOf('n2')];
 
 /**
- * A correct cluster of three that forgets and changes: n1 leads term 2 and compacts its log up to 4; the
- * disk of n3 is emptied; n3 comes back as another server, gets the snapshot as a learner, and takes the place
- * of its earlier self by way of a joint configuration; n2 is restarted in the middle of it, and leads term 3.
+ * Feeds the observations of a correct three-node cluster that compacts its log and changes its membership. n1
+ * leads term 2 and compacts its log up to index 4. The disk of n3 is wiped, and n3 rejoins with a new
+ * incarnation, receives the snapshot as a learner, and replaces its old identity through a joint
+ * configuration. n2 restarts during that change and leads term 3.
  */
 export function knownGoodChanges(stream: Stream): Stream {
   const first = configured(1, 1);

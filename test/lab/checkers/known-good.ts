@@ -3,8 +3,9 @@ import type { Stream } from './stream.ts';
 import { command, configured, noop } from './stream.ts';
 
 /**
- * A correct cluster of three: n1 bootstraps, leads term 2 and commits up to 3; n1 is cut off with entry 4
- * of its own, n2 leads term 3 and commits another entry 4; n1 crashes, comes back and gives its entry 4 up.
+ * Feeds the observations of a correct three-node cluster. n1 bootstraps it, leads term 2 and commits up to
+ * index 3. n1 is then partitioned with an uncommitted entry 4, while n2 leads term 3 and commits a different
+ * entry 4. Finally n1 crashes, restarts and truncates its own entry 4.
  */
 export function knownGood(stream: Stream): Stream {
   const first = configured(1, 1);

@@ -22,25 +22,25 @@ const leaderOf = (term: number, promisedUntil: number): RaftState => {
   } as unknown as RaftState;
 };
 
-it('a leader that takes its lease for valid after another was elected is a violation, whoever reads', () => {
+it('lease-exclusive reports a leader whose lease is still valid after another leader was elected, even without a read', () => {
   const checker = new LeaseExclusive();
   const step = (replica: string, state: RaftState, atMs = 7) =>
     checker.observe({ kind: 'replica', replica, atMs, observation: { kind: 'step', state } });
   expect(step('n1', leaderOf(1, 1_400))).toBeNull();
   expect(step('n2', leaderOf(2, 1_400))).toBeNull();
-  // Its lease is over: that it does not know of the other yet harms nobody.
+  // The lease of n1 has expired, so it is harmless that n1 does not know of the new leader yet.
   expect(step('n1', leaderOf(1, 900))).toBeNull();
-  // It stood still in the middle of a step, whose time is that of before.
+  // n1 was paused in the middle of a step, so its clock reading is stale.
   expect(step('n1', leaderOf(1, 1_400), 900)).toBeNull();
   expect(step('n1', leaderOf(1, 1_400), 900)).toBeNull();
   expect(step('n1', { ...leaderOf(1, 1_400), now: 1_001 }, 901)).toEqual({
     checker: 'lease-exclusive',
-    sentence: 'n1 of term 1 may still read by its lease, and n2 leads term 2',
+    sentence: 'n1 of term 1 still considers its read lease valid, but n2 leads term 2',
     atMs: 901,
   });
 });
 
-it('is asked only where clocks keep to what the replicas were told', () => {
+it('lease-exclusive is enabled only if the clocks of the scenario stay within the configured drift bound', () => {
   const scenario = (declared: string, ...rates: number[]) =>
     parseScenario({
       text: [

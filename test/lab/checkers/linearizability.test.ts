@@ -12,7 +12,7 @@ import { drawn } from './operations.ts';
 import type { RealRegisterOptions } from './real-register.ts';
 import { realHistory } from './real-register.ts';
 
-/** The ids of the contradiction, or null when there is none. */
+/** Returns the ids of the contradictory operations, or null if the history is linearizable. */
 function contradiction(operations: readonly Operation[]): number[] | null {
   const found = checkLinearizable(operations);
   if (found === null) return null;
@@ -22,15 +22,15 @@ function contradiction(operations: readonly Operation[]): number[] | null {
 
 function sentence(operations: readonly Operation[]): string {
   const found = checkLinearizable(operations);
-  return found && 'sentence' in found ? found.sentence : 'no contradiction';
+  return found && !('undecided' in found) ? found.sentence : 'no contradiction';
 }
 
-describe('histories that one copy could have given', () => {
+describe('the checker accepts linearizable histories', () => {
   test.each([
-    ['nothing at all', ''],
+    ['an empty history', ''],
     ['a read of the empty register', 'c0 |--| read -'],
     [
-      'one after the other',
+      'sequential operations',
       `
       c0 |--|           write 1
       c1      |--|      read 1
@@ -45,7 +45,7 @@ describe('histories that one copy could have given', () => {
       c2        |--|    read 1`,
     ],
     [
-      'concurrent writes, read in either order by the one who sees both',
+      'two concurrent writes whose values one reader sees in turn',
       `
       c0 |------------|         write 1
       c1 |------------|         write 2
@@ -54,7 +54,7 @@ describe('histories that one copy could have given', () => {
       c3                 |--|   read 1`,
     ],
     [
-      'a write nobody saw hides behind another',
+      'a write that is overwritten before any read sees it',
       `
       c0 |--|               write 1
       c1     |---------|    write 2
@@ -63,7 +63,7 @@ describe('histories that one copy could have given', () => {
       c0               |--| read 3`,
     ],
     [
-      'a write of unknown outcome is read long after',
+      'a write with an unknown outcome that is read much later',
       `
       c0 |---?                 write 1
       c1       |--|            read -
@@ -71,14 +71,14 @@ describe('histories that one copy could have given', () => {
       c1                 |--|  read 1`,
     ],
     [
-      'an unknown write never takes effect',
+      'a write with an unknown outcome that never takes effect',
       `
       c0 |---?           write 1
       c1       |--|      read -
       c1            |--| read -`,
     ],
     [
-      'an unknown write is what refused a compare-and-set',
+      'a write with an unknown outcome that explains a refused compare-and-set',
       `
       c0 |--|               write 1
       c1   |---?            write 2
@@ -86,7 +86,7 @@ describe('histories that one copy could have given', () => {
       c2              |--|  read 2`,
     ],
     [
-      'an unknown swap links two known values',
+      'a swap with an unknown outcome that links two observed values',
       `
       c0 |--|               write 1
       c1   |---?            cas 1 2
@@ -94,19 +94,19 @@ describe('histories that one copy could have given', () => {
       c2              |--|  read 3`,
     ],
     [
-      'a running write is already seen',
+      'a write that is read while it is still running',
       `
       c0 |--             write 1
       c1      |--|       read 1`,
     ],
     [
-      'a failed write is not seen',
+      'a failed write that is not read',
       `
       c0 |--x            write 1
       c1      |--|       read -`,
     ],
     [
-      'two unknown writes of one value are both used',
+      'two writes of the same value with unknown outcomes that both take effect',
       `
       c0 |--?                             write 1
       c1 |--?                             write 1
@@ -115,7 +115,7 @@ describe('histories that one copy could have given', () => {
       c2                |--|              read 1`,
     ],
     [
-      'an unknown write refuses a compare-and-set between two writes of the value that it expects',
+      'a running write that explains a refused compare-and-set between two writes of the expected value',
       `
       c0 |---|                    write 2
       c1  |--                     write 1
@@ -124,7 +124,7 @@ describe('histories that one copy could have given', () => {
       c0                 |--|     read 2`,
     ],
     [
-      'an unknown swap refuses a compare-and-set between two writes of the value that both expect',
+      'a swap with an unknown outcome that explains a refused compare-and-set between two writes of the expected value',
       `
       c0 |---|                    write 2
       c1  |---?                   cas 2 1
@@ -133,7 +133,7 @@ describe('histories that one copy could have given', () => {
       c0                 |--|     cas 2 3`,
     ],
     [
-      'keys do not disturb each other',
+      'operations on different keys, which are independent',
       `
       c0 |--|            write 1 on a
       c1      |--|       read - on b`,
@@ -143,7 +143,7 @@ describe('histories that one copy could have given', () => {
   });
 });
 
-describe('histories that no single copy could have given', () => {
+describe('the checker rejects non-linearizable histories', () => {
   test.each([
     [
       'a stale read',
@@ -169,7 +169,7 @@ describe('histories that no single copy could have given', () => {
       [1, 2],
     ],
     [
-      'reads go back in time while the write runs',
+      'a read of the old value after a read of the new value, while the write is running',
       `
       c0 |---------------|  write 1
       c1   |--|             read 1
@@ -177,7 +177,7 @@ describe('histories that no single copy could have given', () => {
       [1, 2],
     ],
     [
-      'an unknown write is read, then the value before it',
+      'a read of the old value after a write with an unknown outcome was read',
       `
       c0 |--|                       write 1
       c1      |---?                 write 2
@@ -185,23 +185,23 @@ describe('histories that no single copy could have given', () => {
       c3                  |--|      read 1`,
       [0, 2, 3],
     ],
-    ['a value nobody wrote', 'c0 |--| read 9', [0]],
+    ['a read of a value that no client wrote', 'c0 |--| read 9', [0]],
     [
-      'a failed write is read',
+      'a read of a failed write',
       `
       c0 |--x           write 5
       c1      |--|      read 5`,
       [1],
     ],
     [
-      'a write is read before it is called',
+      'a read of a write that had not been called yet',
       `
       c0      |--|      write 5
       c1 |--|           read 5`,
       [0],
     ],
     [
-      'a compare-and-set is refused though its value was there all along',
+      'a refused compare-and-set although the register held the expected value throughout',
       `
       c0 |--|           write 1
       c1      |--|      cas 1 2 no
@@ -209,7 +209,7 @@ describe('histories that no single copy could have given', () => {
       [0, 1],
     ],
     [
-      'two readers disagree on the order of two writes',
+      'two readers that disagree on the order of two writes',
       `
       c0 |-------------|         write 1
       c1 |-------------|         write 2
@@ -226,7 +226,7 @@ describe('histories that no single copy could have given', () => {
     expect(found).toEqual(expected);
   });
 
-  test('the sentence names clients, operations, times and values', () => {
+  test('the message names the clients, operations, times and values', () => {
     const stale = drawn(`
       c0 |--|               write 1
       c0      |--|          write 2
@@ -239,15 +239,15 @@ describe('histories that no single copy could have given', () => {
     );
   });
 
-  test('the sentence says where a value came from that should not be there', () => {
-    expect(sentence(drawn('c0 |--| read 9'))).toMatch(/cannot have happened.*\(nobody wrote 9\)$/);
+  test('the message explains where an unexpected value came from', () => {
+    expect(sentence(drawn('c0 |--| read 9'))).toMatch(/is impossible in any order.*\(no client wrote 9\)$/);
     const dirty = drawn(`
       c0 |--x           write 5
       c1      |--|      read 5`);
     expect(sentence(dirty)).toMatch(/5 came from: client 0 tried to write 5 to k, failed/);
   });
 
-  test('the contradiction is found among unrelated operations', () => {
+  test('a small contradiction is isolated among hundreds of unrelated operations', () => {
     const history = new History();
     const write = (client: number, value: number): void => {
       history.ok(history.call(client, { kind: 'write', key: 'k', value }, value), { kind: 'write' }, value);
@@ -283,7 +283,7 @@ describe('long histories of one key', () => {
   });
 
   test.each([['mixed'], ['mostly writes'], ['mostly compare-and-set']] as const)(
-    '5,000 operations of 10 clients, %s, are passed in at most one step each',
+    'a correct history of 5,000 operations from 10 clients (%s) passes in at most one search step per operation',
     (mix) => {
       const operations = realHistory(options(mix, 5000));
       expect(checkLinearizable(operations, operations.length)).toBe(null);
@@ -294,19 +294,22 @@ describe('long histories of one key', () => {
     ['mixed', 5000],
     ['mostly writes', 500],
     ['mostly compare-and-set', 5000],
-  ] as const)('one stale read, %s, among %i operations is found and explained', (mix, count) => {
-    const operations = realHistory(options(mix, count));
-    const reads = operations.filter(({ call, outcome }) => call.kind === 'read' && outcome?.kind === 'ok');
-    const stale = reads[Math.floor(reads.length * 0.9)];
-    const old = reads[Math.floor(reads.length * 0.7)]?.outcome;
-    if (stale?.outcome?.kind !== 'ok' || old?.kind !== 'ok') throw new Error('no reads');
-    const bad: Operation = { ...stale, outcome: { ...stale.outcome, result: old.result } };
-    const found = contradiction(operations.map((operation) => (operation === stale ? bad : operation)));
-    expect(found).toContain(stale.id);
-    expect(found?.length).toBeLessThanOrEqual(4);
-  });
+  ] as const)(
+    'one stale read in a workload (%s) of %i operations is found and shrunk to a few operations',
+    (mix, count) => {
+      const operations = realHistory(options(mix, count));
+      const reads = operations.filter(({ call, outcome }) => call.kind === 'read' && outcome?.kind === 'ok');
+      const stale = reads[Math.floor(reads.length * 0.9)];
+      const old = reads[Math.floor(reads.length * 0.7)]?.outcome;
+      if (stale?.outcome?.kind !== 'ok' || old?.kind !== 'ok') throw new Error('no reads');
+      const bad: Operation = { ...stale, outcome: { ...stale.outcome, result: old.result } };
+      const found = contradiction(operations.map((operation) => (operation === stale ? bad : operation)));
+      expect(found).toContain(stale.id);
+      expect(found?.length).toBeLessThanOrEqual(4);
+    },
+  );
 
-  test('a history of nothing but unknown outcomes but one', () => {
+  test('a chain of 500 swaps with unknown outcomes, followed by one read, is accepted', () => {
     const history = new History();
     for (let value = 1; value <= 500; value += 1) {
       const call: KvCall = { kind: 'cas', key: 'k', expected: value - 1 || null, value };
@@ -318,7 +321,7 @@ describe('long histories of one key', () => {
   });
 });
 
-test('what is too hard to decide is not passed', () => {
+test('a history that exceeds the step limit is reported as undecided instead of passing', () => {
   const operations = drawn(`
       c0 |--|               write 1
       c0      |--|          write 2
@@ -326,7 +329,7 @@ test('what is too hard to decide is not passed', () => {
   expect(checkLinearizable(operations, 1)).toEqual({ undecided: 'k', operations: 3 });
 });
 
-test('the checker speaks at the end of the run', () => {
+test('the linearizability checker reports a violation only at the end of the run', () => {
   const history = new History();
   const checker = new Linearizability(history);
   expect(checker.finish(100)).toBe(null);
@@ -339,7 +342,10 @@ test('the checker speaks at the end of the run', () => {
   });
 });
 
-/** Few values, so that they recur, and any outcome: most such histories are wrong, many are subtle. */
+/**
+ * Generates short histories with few distinct values, so that values recur, and with arbitrary outcomes. Most
+ * are not linearizable, often for subtle reasons.
+ */
 const smallHistory = fc
   .array(
     fc.record({
@@ -400,8 +406,9 @@ function compare(operations: readonly Operation[], compared: Compared): void {
   expect.fail(`${found}: ${operations.map(describeOperation).join('; ')}`);
 }
 
-describe('it agrees with the definition', () => {
-  // As many as there are interval orders on a labelled set, which is what "returned before it was called" is.
+describe('the search agrees with the brute-force definition of linearizability', () => {
+  // The expected counts are the numbers of interval orders on a labelled set, because "returned before the
+  // other was called" is an interval order.
   test.each([
     [1, 1],
     [2, 3],
@@ -431,8 +438,9 @@ describe('it agrees with the definition', () => {
     expect(compared).toEqual({ right: 7_814, wrong: 17_975 });
   });
 
-  // Three operations have no room for a value that is in the way, is left and is set again.
-  test('on every history of five operations that write a value twice and refuse a compare-and-set of it', () => {
+  // Three operations are too few for a value to block a refused compare-and-set, be overwritten, and be set
+  // again.
+  test('on every history of five operations that write a value twice and refuse a compare-and-set that expects it', () => {
     const others = ['write 1', 'write 1?', 'write 2', 'write 2?', 'read 2'];
     const swaps = ['cas 2 1', 'cas 2 1?', 'cas 2 1 no', 'cas 1 2?'];
     const write = part('write 2');
@@ -446,7 +454,7 @@ describe('it agrees with the definition', () => {
     expect(compared).toEqual({ right: 25_459, wrong: 16_687 });
   });
 
-  test('on 20,000 histories of up to seven', () => {
+  test('on 20,000 random histories of up to seven operations', () => {
     const compared = { right: 0, wrong: 0 };
     fc.assert(
       fc.property(smallHistory, (operations) => compare(operations, compared)),
@@ -457,12 +465,12 @@ describe('it agrees with the definition', () => {
   });
 });
 
-test('a contradiction is one in itself, and no part of it can be spared', () => {
+test('a reported contradiction is non-linearizable by itself, and becomes linearizable without any one operation', () => {
   fc.assert(
     fc.property(smallHistory, (operations) => {
       const found = checkLinearizable(operations);
-      if (!found || !('sentence' in found)) return;
-      // Only what was known by the last return of the core, and of that only the core, must be honoured.
+      if (!found || 'undecided' in found) return;
+      // Consider only the history up to the last return in the contradiction, and ignore all other results.
       const until = Math.max(...found.operations.map(({ outcome }) => outcome?.sequence ?? 0));
       const bound = (core: readonly Operation[]): Operation[] =>
         operations.flatMap((operation) => {

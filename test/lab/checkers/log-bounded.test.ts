@@ -8,7 +8,7 @@ const entries = (from: number, to: number): ReturnType<typeof noop>[] =>
 const found = (tell: (stream: Stream) => Stream, bytes = 0): string | null =>
   sentence(new LogBounded({ entriesMax: 10, bytesMax: 1000, diskBytes: () => bytes }), tell);
 
-test('a log of as many entries as allowed passes, and of one more does not', () => {
+test('log-bounded accepts a log at the entry limit and reports a log with one more entry', () => {
   const grown = (to: number): string | null =>
     found((stream) =>
       stream
@@ -20,7 +20,7 @@ test('a log of as many entries as allowed passes, and of one more does not', () 
   expect(grown(11)).toBe('the log of n1 has 11 entries, from 1 to 11; at most 10 were allowed');
 });
 
-test('what a snapshot covers no longer counts, also after a restart', () => {
+test('log-bounded does not count compacted entries, even after a restart', () => {
   const compacted = (stream: Stream): Stream =>
     stream
       .opened('n1')
@@ -46,7 +46,7 @@ test('what a snapshot covers no longer counts, also after a restart', () => {
   expect(restarted(11)).toMatch(/has 11 entries, from 9 to 19/);
 });
 
-test('a disk is looked at when its log is compacted, and at the end', () => {
+test('log-bounded checks disk usage at each compaction and at the end of the run', () => {
   const full = 'the disk of n1 holds 1001 bytes; at most 1000 were allowed';
   expect(found((stream) => stream.opened('n1').compacted('n1', 1), 1001)).toBe(full);
   expect(found((stream) => stream.opened('n1').finish(), 1001)).toBe(full);

@@ -18,7 +18,7 @@ const change = fc.oneof(
   fc.record({ append: fc.integer({ min: 1, max: 4 }) }),
 );
 
-test('it is an array of terms, whatever is appended and cut', () => {
+test('LogTerms behaves like an array of terms under any sequence of appends and truncations', () => {
   fc.assert(
     fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
       const log = new LogTerms();
@@ -41,7 +41,7 @@ test('it is an array of terms, whatever is appended and cut', () => {
   );
 });
 
-test('the first difference is that of the arrays', () => {
+test('firstDifference returns the first index at which the two arrays of terms differ', () => {
   fc.assert(
     fc.property(terms, terms, fc.integer({ min: 0, max: 14 }), (a, b, through) => {
       let expected: number | null = null;
@@ -53,7 +53,7 @@ test('the first difference is that of the arrays', () => {
   );
 });
 
-test('below a floor nothing is known, and nothing compared', () => {
+test('terms below the compaction point are unknown and are not compared', () => {
   const floor = { index: 3, term: 2, configuration: null };
   const log = new LogTerms({ floor, lastIndex: 5, runs: [{ term: 2, firstIndex: 4 }] });
   expect([2, 3, 4, 5, 6].map((index) => log.termAt(index))).toEqual([null, 2, 2, 2, null]);
@@ -63,7 +63,7 @@ test('below a floor nothing is known, and nothing compared', () => {
   expect([log.lastIndex, log.lastTerm]).toEqual([3, 2]);
 });
 
-test('it begins earlier than it did, with entries in between of which the terms are not known', () => {
+test('lowering the compaction point adds entries whose unknown terms match any term', () => {
   const log = logOf([1, 1, 2, 2, 2, 3]);
   log.beginAfter(4, 2);
   log.beginEarlier({ index: 1, term: 1 });

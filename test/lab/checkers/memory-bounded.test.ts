@@ -17,7 +17,9 @@ const options = {
   applyEntriesMax: 1,
 };
 
-/** A leader of three under those limits, which was offered far too much. */
+/**
+ * Returns the leader of a three-node cluster with those limits, after far more proposals than it can hold.
+ */
 function full(): Single {
   const n1 = new Single({ options }).lead();
   n1.hear('n2', { kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex: 2, verifiedIndex: 2 });
@@ -39,8 +41,8 @@ const judge = (state: RaftState, pending = 0): string | null => {
   return checker.observe(seen(state))?.sentence ?? null;
 };
 
-describe('memory', () => {
-  it('is bounded where a leader keeps to its limits, however much it is offered', () => {
+describe('memory-bounded', () => {
+  it('accepts a leader that stays within its limits under excess proposals', () => {
     expect(judge(full().state)).toBeNull();
     expect(judge(full().state, 7)).toBeNull();
   });
@@ -52,38 +54,38 @@ describe('memory', () => {
       'n1 holds 3984 uncommitted bytes; at most 1100 were allowed',
     ],
     [
-      'what waits for the disk',
+      'the disk write backlog',
       (state) => ({ ...state, issuedBytes: state.issuedBytes + 101 }),
-      'n1 holds 4085 bytes that wait for its disk; at most 4084 were allowed',
+      'n1 holds 4085 bytes waiting to be written to disk; at most 4084 were allowed',
     ],
     [
-      'the cache',
+      'the entry cache',
       (state) => ({ ...state, log: { ...state.log, bytesBefore: -30_000 } }),
       'bytes of cached entries',
     ],
     [
-      'the window in messages',
+      'appends in flight',
       (state) => ({ ...state, options: { ...state.options, inflightMessagesMax: 1 } }),
-      'n1 holds 2 appends under way to n2; at most 1 were allowed',
+      'n1 holds 2 appends in flight to n2; at most 1 were allowed',
     ],
     [
-      'the window in bytes',
+      'bytes in flight',
       (state) => ({
         ...state,
         progress: state.progress.map((one) => ({ ...one, inflightBytes: 4185 })),
       }),
-      'n1 holds 4185 bytes under way to n2; at most 4184 were allowed',
+      'n1 holds 4185 bytes in flight to n2; at most 4184 were allowed',
     ],
-  ])('is not when %s grow beyond theirs', (_what, grow, sentence) => {
+  ])('reports a replica that exceeds its limit on %s', (_what, grow, sentence) => {
     expect(judge(grow(full().state))).toContain(sentence);
   });
 
-  it('is not when more requests wait than may', () => {
-    expect(judge(full().state, 8)).toBe('n1 holds 8 requests that wait; at most 7 were allowed');
+  it('reports a replica with more pending requests than allowed', () => {
+    expect(judge(full().state, 8)).toBe('n1 holds 8 pending requests; at most 7 were allowed');
   });
 });
 
-describe('an overload', () => {
+describe('overload-refused', () => {
   const told = (...outcomes: ('ok' | 'Overloaded' | 'timed out')[]): string | null => {
     const history = new History();
     for (const [value, outcome] of outcomes.entries()) {
@@ -94,15 +96,21 @@ describe('an overload', () => {
     return findOverloadNotRefused(history.operations, 9)?.sentence ?? null;
   };
 
-  it('is refused in part', () => {
+  it('accepts an overload in which some operations are refused and some acknowledged', () => {
     expect(told('ok', 'Overloaded', 'timed out')).toBeNull();
   });
 
   it.each([
-    [['ok', 'timed out'], 'of 2 operations of the overload 0 were refused as overloaded and 1 acknowledged'],
-    [['Overloaded'], 'of 1 operations of the overload 1 were refused as overloaded and 0 acknowledged'],
-    [[], 'of 0 operations of the overload 0 were refused'],
-  ] as const)('is none, or not met, when it ends as %j', (outcomes, sentence) => {
+    [
+      ['ok', 'timed out'],
+      'of 2 operations during the overload, 0 were refused as overloaded and 1 were acknowledged',
+    ],
+    [
+      ['Overloaded'],
+      'of 1 operations during the overload, 1 were refused as overloaded and 0 were acknowledged',
+    ],
+    [[], 'of 0 operations during the overload, 0 were refused'],
+  ] as const)('reports an overload whose outcomes are %j', (outcomes, sentence) => {
     expect(told(...outcomes)).toContain(sentence);
   });
 });

@@ -5,8 +5,11 @@ import { ableQuorum, type Soundness } from '../../../lab/world/able-quorum.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { memberOf, threeVoters, votersOf } from './stream.ts';
 
-describe('who could serve', () => {
-  /** All are sound but those, and hear each other but where a link is cut: `n1-n2`. */
+describe('the quorum that is able to serve clients', () => {
+  /**
+   * Builds a cluster in which all replicas are healthy and connected, except the listed replicas and links
+   * (`n1-n2`).
+   */
   const cluster = (
     configuration: Configuration | readonly Configuration[],
     unsound: readonly string[] = [],
@@ -22,58 +25,74 @@ describe('who could serve', () => {
   const alone = { ...votersOf('1.1', 'n1'), learners: votersOf('1.1', 'n2', 'n3').voters };
 
   it.each<[string, Soundness, boolean]>([
-    ['nobody before there is a configuration', cluster([]), false],
-    ['all of three', cluster(threeVoters), true],
-    ['nobody for the patience of a leader', { ...cluster(threeVoters), leaderAppliesSlowly: true }, false],
-    ['two of three', cluster(threeVoters, ['n1']), true],
-    ['not one of three', cluster(threeVoters, ['n1', 'n3']), false],
-    ['not two that do not hear each other', cluster(threeVoters, ['n1'], ['n2-n3']), false],
-    ['three of five beside a bridge', cluster(five, [], ['n1-n4', 'n1-n5', 'n2-n4', 'n2-n5']), true],
+    ['does not exist before the first configuration', cluster([]), false],
+    ['exists when all three voters are healthy', cluster(threeVoters), true],
     [
-      'not a server under another incarnation',
+      'does not exist while the leader applies entries slowly',
+      { ...cluster(threeVoters), leaderAppliesSlowly: true },
+      false,
+    ],
+    ['exists when two of three voters are healthy', cluster(threeVoters, ['n1']), true],
+    ['does not exist when one of three voters is healthy', cluster(threeVoters, ['n1', 'n3']), false],
+    [
+      'does not exist when the two healthy voters cannot reach each other',
+      cluster(threeVoters, ['n1'], ['n2-n3']),
+      false,
+    ],
+    [
+      'exists among five voters in a bridge partition',
+      cluster(five, [], ['n1-n4', 'n1-n5', 'n2-n4', 'n2-n5']),
+      true,
+    ],
+    [
+      'does not count a replica that runs under a different incarnation',
       cluster(votersOf('1.1', 'n1', { id: 'n2', incarnation: 'x' })),
       false,
     ],
     [
-      'not those that are enough only by what is not committed',
+      'does not exist when only an uncommitted configuration has a healthy majority',
       cluster([threeVoters, votersOf('2.1', 'n1', 'n4', 'n5')], ['n2', 'n3']),
       false,
     ],
     [
-      'not half of a joint configuration',
+      'does not exist when only one voter set of a joint configuration is healthy',
       cluster({ ...five, outgoing: votersOf('1.1', 'n6').voters }, ['n6']),
       false,
     ],
     [
-      'not one who moved and one who missed that',
+      'does not exist when one of the two healthy voters has an outdated address for the other',
       {
         ...cluster(threeVoters, ['n3']),
         looksFor: (one: string, { id }: { id: string }) => one !== 'n2' || id !== 'n1',
       },
       false,
     ],
-    ['one voter whom a learner hears', cluster(alone, [], ['n1-n3']), true],
-    ['not one voter whom two learners do not hear', cluster(alone, [], ['n1-n2', 'n1-n3']), false],
-  ])('is %s', (_who, given, isAble) => {
+    ['exists for a single voter that can reach one of its two learners', cluster(alone, [], ['n1-n3']), true],
+    [
+      'does not exist for a single voter that can reach neither of its two learners',
+      cluster(alone, [], ['n1-n2', 'n1-n3']),
+      false,
+    ],
+  ])('%s', (_who, given, isAble) => {
     expect(ableQuorum(given) !== null).toBe(isAble);
   });
 
-  it('is nobody whom no client reaches', () => {
+  it('does not exist when no client can reach any of its members', () => {
     const given = cluster(threeVoters, [], ['n1-n2', 'n1-n3']);
     expect(ableQuorum(given, ['n1'])).toBeNull();
     expect(ableQuorum(given, ['n1', 'n2'])).not.toBeNull();
   });
 });
 
-describe('what a cluster owes', () => {
+describe('serves-while-it-can', () => {
   const bounds = { electionTimeoutMs: 1_000, clientTimeoutMs: 2_000 };
-  /** Somebody asks at 0, and is answered at 50 s. */
+  /** A history with one read that is called at 0 and returns at 50 s. */
   const history = new History();
   const asked = history.call(0, { kind: 'read', key: 'k' }, 0);
   history.ok(asked, { kind: 'read', value: null }, 50_000);
   const { operations } = history;
 
-  it('is an answer while a quorum could give one, and nothing changes', () => {
+  it('counts waiting time only within periods in which a quorum could serve and no fault changed', () => {
     const owed = new Obligations();
     owed.note(0, null);
     owed.note(10_000, 'n1 n2');
@@ -83,10 +102,10 @@ describe('what a cluster owes', () => {
     expect(wait).toEqual({ fromMs: 13_000, toMs: 20_000 });
   });
 
-  it('is due after a while', () => {
+  it('reports a wait only if it exceeds the limit derived from the timeouts', () => {
     const violation = findUnserved({ fromMs: 0, toMs: 9_001 }, bounds);
     expect(violation?.sentence).toMatch(
-      /^clients waited from 0 ms to 9001 ms with nothing acknowledged, though a quorum/,
+      /^clients waited from 0 ms to 9001 ms with nothing acknowledged, although a quorum/,
     );
     expect(findUnserved({ fromMs: 0, toMs: 9_000 }, bounds)).toBeNull();
     expect(findUnserved(null, bounds)).toBeNull();
@@ -97,15 +116,17 @@ describe('what a cluster owes', () => {
     ]);
   });
 
-  it('is one leader that stays', () => {
+  it('reports two late elections within one period without fault changes', () => {
     const owed = new Obligations();
     owed.note(0, 'n1 n2');
     const leading = (...atMs: number[]) =>
       atMs.map((at, term) => ({ replica: `n${term + 1}`, term, atMs: at }));
     const found = (...atMs: number[]): string | undefined =>
       findRestless(owed, leading(...atMs), [20_000], { ...bounds, untilMs: 50_000 })?.sentence;
-    // Late once; and twice, each time soon after something had changed.
+    // Accepted: one late election in each period, and two elections soon after each change.
     expect([found(9_001, 29_001), found(8_000, 8_500, 21_000, 22_000)]).toEqual([undefined, undefined]);
-    expect(found(1_000, 9_001, 10_000)).toMatch(/^n2 began to lead term 1, and n3 term 2, though a quorum/);
+    expect(found(1_000, 9_001, 10_000)).toMatch(
+      /^n2 became leader in term 1, and then n3 in term 2, although a quorum/,
+    );
   });
 });

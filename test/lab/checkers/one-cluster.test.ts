@@ -3,20 +3,20 @@ import { OneCluster } from '../../../lab/checkers/one-cluster.ts';
 import { knownGood } from './known-good.ts';
 import { configured, Stream } from './stream.ts';
 
-it('one cluster is founded, and everybody writes of that', () => {
+it('one-cluster accepts a run in which all replicas write entries of the same cluster', () => {
   expect(knownGood(new Stream(new OneCluster())).violation).toBeNull();
 });
 
-it('a second one is told as soon as somebody writes of it', () => {
+it('one-cluster reports a second cluster as soon as a replica writes one of its entries', () => {
   const stream = new Stream(new OneCluster()).opened('n1').opened('n2');
   stream.wrote('n1', { term: 1, entries: [configured(1, 1, 'c1')] });
   stream.wrote('n2', { term: 1, entries: [configured(1, 1, 'c2')] });
   expect(stream.violation?.sentence).toBe(
-    'n2 wrote entry 1 of cluster c2, where n1 had written of cluster c1',
+    'n2 wrote entry 1 of cluster c2, but n1 had already bootstrapped cluster c1',
   );
 });
 
-it('what its founder alone had written of was none yet', () => {
+it('one-cluster is undecided if the first cluster was lost before it committed or replicated an entry', () => {
   const founded = () => {
     const stream = new Stream(new OneCluster()).opened('n1').opened('n2');
     return stream.wrote('n1', { term: 1, entries: [configured(1, 1, 'c1')] });

@@ -2,7 +2,7 @@ import type { KvResult, Operation } from '../../../lab/workload/history.ts';
 import { History } from '../../../lab/workload/history.ts';
 
 /**
- * A history drawn as text, one operation a line:
+ * Parses a history from a text diagram with one operation per line:
  *
  *     c0 |---|        write 1
  *     c1     |----|   read 1
@@ -10,14 +10,14 @@ import { History } from '../../../lab/workload/history.ts';
  *     c2   |---x      write 2      failed
  *     c3   |--        cas 1 2      still running
  *
- * Columns are time. `cas E V` swapped, `cas E V no` did not; `-` as a value is null. The key is `k`
- * unless the line ends with `on KEY`.
+ * Columns represent time. `cas E V` is a compare-and-set that swapped, and `cas E V no` is one that did not.
+ * The value `-` means null. The key is `k` unless the line ends with `on KEY`.
  */
 export function drawn(picture: string): Operation[] {
   const lines = picture.split('\n').filter((line) => line.trim() !== '');
   const rows = lines.map((line) => {
     const match = /^\s*c(\d+)(\s+)(\|-*[|?x]?)\s+(.*?)(?:\s+on (\w+))?\s*$/.exec(line);
-    if (!match) throw new Error(`cannot read ${JSON.stringify(line)}`);
+    if (!match) throw new Error(`cannot parse ${JSON.stringify(line)}`);
     const [, client = '', gap = '', bar = '', what = '', key = 'k'] = match;
     const start = line.indexOf('|');
     return { client: Number(client), start, gap, bar, what, key };
@@ -27,7 +27,8 @@ export function drawn(picture: string): Operation[] {
   const last = Math.max(...rows.map(({ start, bar }) => start + bar.length));
   for (let column = 0; column <= last; column += 1) {
     for (const row of rows) {
-      // Calls first: what starts in the column in which another ends is concurrent with it.
+      // Record calls before returns, so that an operation that starts in the column where another ends
+      // overlaps it.
       if (row.start === column) {
         operations.set(row, history.call(row.client, parsed(row).call, column));
       }
@@ -44,7 +45,7 @@ export function drawn(picture: string): Operation[] {
   return [...history.operations];
 }
 
-/** The last column of a line. */
+/** Parses the operation text at the end of a diagram line, such as `cas 1 2`. */
 export function parsed({ what, key }: { what: string; key: string }): {
   call: Operation['call'];
   result: KvResult;
@@ -62,6 +63,6 @@ export function parsed({ what, key }: { what: string; key: string }): {
         result: { kind, swapped: no !== 'no' },
       };
     default:
-      throw new Error(`no operation called ${kind}`);
+      throw new Error(`unknown operation ${kind}`);
   }
 }

@@ -4,13 +4,19 @@ import { History } from '../../../lab/workload/history.ts';
 export interface RealRegisterOptions {
   readonly operations: number;
   readonly clients: number;
-  /** Of 100 operations, how many never return; half of those take effect some time later. */
+  /**
+   * The percentage of operations with an unknown outcome. Half of those that modify the register take effect
+   * later.
+   */
   readonly unknownPercent: number;
   readonly mix: { readonly read: number; readonly write: number; readonly cas: number };
   readonly seed: number;
 }
 
-/** What clients of one real register see: each operation takes effect at a random moment while it runs. */
+/**
+ * Generates the history of clients of a correct register, where each operation takes effect at a random
+ * moment while it runs.
+ */
 export function realHistory(options: RealRegisterOptions): Operation[] {
   const { operations, clients, unknownPercent, mix, seed } = options;
   const random = randomFrom(seed);
@@ -65,7 +71,10 @@ interface Running {
   result: KvResult | null;
 }
 
-/** A small generator of its own, so that a history is the same wherever and whenever it is made. */
+/**
+ * Returns a small self-contained random generator, so that a seed gives the same history on every platform
+ * and version.
+ */
 function randomFrom(seed: number): (below: number) => number {
   let state = seed >>> 0;
   return (below) => {

@@ -11,17 +11,17 @@ c4                        |-   write 4`);
 const [before] = operations;
 const healedAtMs = before?.calledAtMs ?? 0;
 
-test('the first acknowledged of those called since', () => {
+test('recoveryAfter returns the first acknowledged operation among those called since the given time', () => {
   expect(recoveryAfter(operations, healedAtMs)?.operation.id).toBe(0);
   expect(recoveryAfter(operations, healedAtMs + 1)).toMatchObject({ operation: { id: 3 }, durationMs: 12 });
 });
 
-test('one called before proves nothing, and one that failed or runs neither', () => {
+test('recoveryAfter ignores operations that were called earlier, failed or are still running', () => {
   expect(recoveryAfter(operations, healedAtMs + 10)).toBe(null);
   expect(recoveryAfter([], 0)).toBe(null);
 });
 
-test('who waits, and had no answer since', () => {
+test('unansweredSince lists the waiting clients that have had no response since the given time', () => {
   const waiting = drawn(`
 c0      |----|                 read -
 c0             |------         read -

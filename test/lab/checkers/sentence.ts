@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { Checker } from '../../../lab/checkers/checker.ts';
 import { Stream } from './stream.ts';
 
-/** Runs a story up to its last observation, which must be the one that the checker objects to. */
+/** Feeds a stream of observations to a checker, and returns the message of its first violation, or null. */
 export function sentence(checker: Checker, tell: (stream: Stream) => Stream): string | null {
   const { violation } = tell(new Stream(checker));
   if (violation) expect(violation.checker).toBe(checker.name);

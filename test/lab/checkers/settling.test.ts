@@ -4,7 +4,10 @@ import { History } from '../../../lab/workload/history.ts';
 
 const bounds = { withinMs: 1000, unservedAtMostMs: 300 };
 
-/** One write each 100 ms from 0 to 10,000, answered after 10 ms; those called within `dead` never. */
+/**
+ * Builds a history with one write every 100 ms for 10 s. Each is acknowledged after 10 ms, except that writes
+ * called during `outage` fail.
+ */
 function served(dead: { readonly fromMs: number; readonly toMs: number } | null = null) {
   const history = new History();
   for (let atMs = 0; atMs < 10_000; atMs += 100) {
@@ -25,28 +28,31 @@ const quiet: SettlingEvidence = {
 const led = (...moments: number[]) =>
   moments.map((atMs, position) => ({ atMs, replica: 'n2', term: position + 2 }));
 
-describe('leadership settles while faults last', () => {
-  it('when one leader stays and serves', () => {
+describe('settles-within', () => {
+  it('accepts one leader that stays and serves clients during the faults', () => {
     expect(findUnsettled(quiet, bounds)).toBeNull();
   });
 
-  it('when another comes within the bound of a change, and the cluster is dead meanwhile', () => {
+  it('accepts elections and an outage within the time limit after a fault change', () => {
     const operations = served({ fromMs: 2000, toMs: 2900 });
     expect(findUnsettled({ ...quiet, leaderships: led(2999, 6000, 7000), operations }, bounds)).toBeNull();
   });
 
-  it.each([3001, 5999, 7001, 9999])('not when another comes at %i ms', (atMs) => {
-    expect(findUnsettled({ ...quiet, leaderships: led(atMs) }, bounds)).toEqual({
-      checker: 'settles-within',
-      sentence:
-        `n2 began to lead term 2 at ${atMs} ms, later than 1000 ms after ` +
-        `${atMs < 6000 ? 2000 : 6000} ms, when a fault last struck or ended: leadership did not settle`,
-      atMs,
-      withinMs: 1000,
-    });
-  });
+  it.each([3001, 5999, 7001, 9999])(
+    'reports an election at %i ms, beyond the time limit after the last fault change',
+    (atMs) => {
+      expect(findUnsettled({ ...quiet, leaderships: led(atMs) }, bounds)).toEqual({
+        checker: 'settles-within',
+        sentence:
+          `n2 became leader in term 2 at ${atMs} ms, later than 1000 ms after ` +
+          `${atMs < 6000 ? 2000 : 6000} ms, when a fault last started or ended: leadership did not settle`,
+        atMs,
+        withinMs: 1000,
+      });
+    },
+  );
 
-  it('not when nobody is served for longer than allowed, once it should have settled', () => {
+  it('reports an outage that lasts too long after leadership should have settled', () => {
     const operations = served({ fromMs: 2000, toMs: 3400 });
     expect(findUnsettled({ ...quiet, operations }, bounds)).toMatchObject({
       checker: 'settles-within',
@@ -54,18 +60,18 @@ describe('leadership settles while faults last', () => {
     });
   });
 
-  it('not when it is dead to the end', () => {
+  it('reports an outage that lasts until the end of the run', () => {
     const operations = served({ fromMs: 9000, toMs: 10_000 });
     expect(findUnsettled({ ...quiet, operations }, bounds)).not.toBeNull();
   });
 
-  it('and a stretch shorter than the bound is not judged', () => {
+  it('skips a period between fault changes that is shorter than the time limit', () => {
     const evidence = { ...quiet, changedAtMs: [2000, 2900, 3800], leaderships: led(2950, 3700, 4700) };
     expect(findUnsettled(evidence, bounds)).toBeNull();
     expect(findUnsettled({ ...evidence, changedAtMs: [2000, 3800] }, bounds)).not.toBeNull();
   });
 
-  it('and what comes before the first fault is not judged either', () => {
+  it('ignores elections before the first fault', () => {
     expect(findUnsettled({ ...quiet, leaderships: led(1900) }, bounds)).toBeNull();
   });
 });

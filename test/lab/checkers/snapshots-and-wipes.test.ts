@@ -17,8 +17,8 @@ import { command, configured, floorAt, noop, type Stream, snapshotAt } from './s
 
 const log = [configured(1, 1), noop(2, 2), command(3, 2)];
 
-describe('a log that begins after a snapshot', () => {
-  test('is durable where its floor is: not before, and not in place of what it gives up', () => {
+describe('checkers on a log that begins after a snapshot', () => {
+  test('durable-before-send counts a snapshot index once the snapshot or floor is durable, and discounts entries that it replaces', () => {
     const said = (tell: (stream: Stream) => Stream): string | null => sentence(new DurableBeforeSend(), tell);
     const installed = (stream: Stream): Stream =>
       stream
@@ -53,7 +53,7 @@ describe('a log that begins after a snapshot', () => {
     expect(said((stream) => compacted(stream).sent('n2', 'n1', accepted(2, 3)))).toBe(null);
   });
 
-  test('is recovered as it was, or as a write under way would make it', () => {
+  test('persisted-survives accepts only the compaction point of an acknowledged or pending write', () => {
     const recovering = (recovered: Parameters<Stream['opened']>[1]): string | null =>
       sentence(new PersistedSurvives(), (stream) =>
         stream
@@ -71,11 +71,11 @@ describe('a log that begins after a snapshot', () => {
     expect(recovering({ floor: floorAt(2, 2), log: [] })).toMatch(/^n1 persisted entry 3 of term 2/);
   });
 
-  test('begins after an entry that was written, and goes on as all others do', () => {
+  test('log-matching requires the compaction point to be a written entry, and checks later entries as usual', () => {
     const wrote = (tell: (stream: Stream) => Stream): string | null => sentence(new LogMatching(), tell);
     const n1 = (stream: Stream): Stream => stream.opened('n1').opened('n2').wrote('n1', { entries: log });
     expect(wrote((stream) => n1(stream).wrote('n2', { floor: floorAt(3, 1) }))).toBe(
-      'n2 lets its log begin after entry 3 of term 1, which nobody ever wrote',
+      'n2 compacted its log so that it begins after entry 3 of term 1, which no replica ever wrote',
     );
     const installed = (stream: Stream): Stream => n1(stream).wrote('n2', { floor: floorAt(2, 2) });
     expect(wrote((stream) => installed(stream).wrote('n2', { entries: [command(3, 2)] }))).toBe(null);
@@ -85,14 +85,14 @@ describe('a log that begins after a snapshot', () => {
     expect(wrote((stream) => installed(stream).wrote('n2', { entries: [command(4, 2)] }))).toBe(
       'n2 wrote entry 4 after the end of its log at 2',
     );
-    // Whoever wrote what a snapshot covers may be emptied before the snapshot is installed anywhere.
+    // The only writer of the entries in a snapshot may be wiped before the snapshot is installed anywhere.
     const emptied = (stream: Stream): Stream => stream.wiped('n1').opened('n1', { incarnation: 'other' });
     const late = (stream: Stream): Stream => emptied(stream).wrote('n2', { floor: floorAt(2, 2) });
     expect(wrote((stream) => late(n1(stream).snapshotStored('n1', snapshotAt(2, 2))))).toBe(null);
-    expect(wrote((stream) => late(n1(stream)))).toMatch(/which nobody ever wrote/);
+    expect(wrote((stream) => late(n1(stream)))).toMatch(/which no replica ever wrote/);
   });
 
-  test('a leader may let its log begin later, and may not replace it', () => {
+  test('leader-append-only lets a leader compact its log, but not replace it with a snapshot', () => {
     const leading = (floor: ReturnType<typeof floorAt>): string | null =>
       sentence(new LeaderAppendOnly(), (stream) =>
         stream
@@ -103,11 +103,11 @@ describe('a log that begins after a snapshot', () => {
           .step('n1', { role: 'leader', term: 2 }),
       );
     expect(leading(floorAt(3, 2))).toBe(null);
-    expect(leading(floorAt(4, 2))).toBe('n1 cut its log from entry 1 on while it led term 2');
-    expect(leading(floorAt(2, 1))).toMatch(/cut its log/);
+    expect(leading(floorAt(4, 2))).toBe('n1 truncated its log from entry 1 while it led term 2');
+    expect(leading(floorAt(2, 1))).toMatch(/truncated its log/);
   });
 
-  test('a later leader with a snapshot of something else than what was committed', () => {
+  test('leader-completeness reports a later leader whose snapshot does not match the committed entries', () => {
     const leads = (floor: ReturnType<typeof floorAt>): string | null =>
       sentence(new LeaderCompleteness(), (stream) =>
         stream
@@ -120,14 +120,14 @@ describe('a log that begins after a snapshot', () => {
       );
     expect(leads(floorAt(3, 2))).toBe(null);
     expect(leads(floorAt(3, 1))).toBe(
-      'n2 leads term 3 without committed entry 3 of term 2: its log has one of term 1 there',
+      'n2 leads term 3 without committed entry 3 of term 2: its log has an entry of term 1 at that index',
     );
     expect(leads(floorAt(2, 2))).toMatch(/its log ends at 2/);
   });
 });
 
-describe('a state machine restored from a snapshot', () => {
-  test('goes on after it, and never back', () => {
+describe('checkers on a state machine restored from a snapshot', () => {
+  test('state-machine-safety requires it to continue right after the snapshot, and never to move backwards', () => {
     const then = (index: number, restoredAt = 5): string | null =>
       sentence(new StateMachineSafety(), (stream) =>
         stream
@@ -140,12 +140,12 @@ describe('a state machine restored from a snapshot', () => {
     expect(then(7)).toMatch(/too early/);
     expect(then(5)).toMatch(/again/);
     expect(then(2, 1)).toBe(
-      'n1 was restored from a snapshot at entry 1, though its state machine had entry 2',
+      'n1 was restored from a snapshot at entry 1, although its state machine had already applied entry 2',
     );
     expect(then(3, 2)).toBe(null);
   });
 
-  test('has the state that others had there', () => {
+  test('replica-equality requires it to have the state that other replicas had at that index', () => {
     const restoredAs = (appliedIndex: number, digest: number, content: number): string | null => {
       let state = { appliedIndex: 3, digest: 7, content: 9 };
       return sentence(new ReplicaEquality(() => state), (stream) => {
@@ -159,14 +159,14 @@ describe('a state machine restored from a snapshot', () => {
     expect(restoredAs(3, 7, 8)).toBe('n2 and n1 have different states after entry 3 (contents 8 and 9)');
     expect(restoredAs(4, 8, 8)).toBe(null);
     expect(restoredAs(5, 8, 8)).toBe(
-      'n2 was restored from a snapshot at entry 4 and has the state after entry 5',
+      'n2 was restored from a snapshot at entry 4 but has the state after entry 5',
     );
     expect(restoredAs(2, 8, 8)).toBe(
-      'n2 was restored from a snapshot at entry 4 and has not what n1 applied as entry 3',
+      'n2 was restored from a snapshot at entry 4 but lacks the command that n1 applied as entry 3',
     );
   });
 
-  test('holds what others applied up to there, and nothing beyond', () => {
+  test('acknowledged-writes counts it as having applied the entries up to the snapshot, and no later ones', () => {
     const decode = (payload: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(payload));
     const set = (index: number, value: number): ReturnType<typeof command> =>
       command(index, 1, JSON.stringify({ kind: 'write', key: 'k', value }));
@@ -185,12 +185,12 @@ describe('a state machine restored from a snapshot', () => {
       );
     };
     expect(restoredAt(2)).toBe(null);
-    expect(restoredAt(1)).toMatch(/n2 applied something else as entry 2$/);
+    expect(restoredAt(1)).toMatch(/n2 applied a different command as entry 2$/);
   });
 });
 
-describe('an emptied disk', () => {
-  test('is another server: the old one is missed by nobody, and the same may not come back', () => {
+describe('checkers on a wiped disk', () => {
+  test('persisted-survives accepts a new, empty incarnation only after a wipe', () => {
     const back = (
       incarnation: string,
       tell: (stream: Stream) => Stream = (stream) => stream.wiped('n1'),
@@ -202,10 +202,10 @@ describe('an emptied disk', () => {
         }),
       );
     expect(back('other')).toBe(null);
-    expect(back('other', (stream) => stream)).toMatch(/having lost the disk of disk-of-n1$/);
+    expect(back('other', (stream) => stream)).toMatch(/having lost the storage of disk-of-n1$/);
   });
 
-  test('what its server had acknowledged still counts, and what it holds now does not', () => {
+  test('commit-quorum counts entries that the old incarnation persisted, but not those of the new incarnation', () => {
     const wiped = (tell: (stream: Stream) => Stream): string | null =>
       sentence(new CommitQuorum(), (stream) =>
         tell(
@@ -225,7 +225,7 @@ describe('an emptied disk', () => {
   });
 });
 
-describe('a replica that the cluster does not take any more', () => {
+describe('a replica that the cluster no longer accepts', () => {
   const gaveUp = (
     answer: 'boot-went-back' | 'waiting-for-operator',
     incarnation = 'other',
@@ -244,23 +244,23 @@ describe('a replica that the cluster does not take any more', () => {
     );
   };
 
-  test('gives its disk up when it was told so, and only then', () => {
+  test('may wipe its storage only after a boot-went-back response', () => {
     expect(gaveUp('boot-went-back')).toBe(null);
-    expect(gaveUp('waiting-for-operator')).toMatch(/having lost the disk of disk-of-n2/);
+    expect(gaveUp('waiting-for-operator')).toMatch(/having lost the storage of disk-of-n2/);
   });
 
-  test('was told so as the run that it is: no earlier one, and no later', () => {
-    expect(gaveUp('boot-went-back', 'other', 1)).toMatch(/having lost the disk of disk-of-n2/);
+  test('may wipe its storage only if the response names its current boot number', () => {
+    expect(gaveUp('boot-went-back', 'other', 1)).toMatch(/having lost the storage of disk-of-n2/);
     expect(gaveUp('boot-went-back', 'other', 2)).toBe(null);
-    expect(gaveUp('boot-went-back', 'other', 3)).toMatch(/having lost the disk of disk-of-n2/);
+    expect(gaveUp('boot-went-back', 'other', 3)).toMatch(/having lost the storage of disk-of-n2/);
   });
 
-  test('does not become a server that was there before', () => {
-    expect(gaveUp('boot-went-back', 'disk-of-n1')).toMatch(/having lost the disk of disk-of-n2/);
+  test('must not take an incarnation that was used before', () => {
+    expect(gaveUp('boot-went-back', 'disk-of-n1')).toMatch(/having lost the storage of disk-of-n2/);
   });
 });
 
-describe('a disk that was set back, or copied', () => {
+describe('a disk that was rolled back or copied', () => {
   const rolledBack = (stream: Stream): Stream =>
     stream
       .opened('n2')
@@ -270,12 +270,12 @@ describe('a disk that was set back, or copied', () => {
       .rolledBack('n2')
       .opened('n2', { term: 2, log: [1, 2], boot: 1 });
 
-  test('may know less, and reuse its boot; that is the fault, not the replica', () => {
+  test('may lose state and reuse a boot number without a violation, because the fault caused that', () => {
     expect(sentence(new PersistedSurvives(), rolledBack)).toBe(null);
     expect(sentence(new Monotone(), rolledBack)).toBe(null);
   });
 
-  test('holds no snapshot of what it lost; a mere crash loses none', () => {
+  test('loses its later snapshot in a rollback, but not in a plain crash', () => {
     const back = (tell: (stream: Stream) => Stream, promise: Message): string | null =>
       sentence(new DurableBeforeSend(), (stream) =>
         tell(
@@ -294,7 +294,7 @@ describe('a disk that was set back, or copied', () => {
     expect(back(setBack, accepted(4, 9))).toMatch(/but only entry 3 was durable/);
   });
 
-  test('must survive the next restart as any other', () => {
+  test('must keep its recovered entries across the next restart, like any other disk', () => {
     const again = (log: readonly number[]): string | null =>
       sentence(new PersistedSurvives(), (stream) =>
         rolledBack(stream).crashed('n2').opened('n2', { term: 2, log }),
@@ -303,7 +303,7 @@ describe('a disk that was set back, or copied', () => {
     expect(again([1])).toMatch(/n2 persisted entry 2/);
   });
 
-  test('must not vote a second time', () => {
+  test('must not vote twice in the same term', () => {
     expect(sentence(new Monotone(), (stream) => rolledBack(stream).sent('n2', 'n3', vote(4)))).toBe(
       'n2 voted twice in term 4: for n1 and for n3',
     );

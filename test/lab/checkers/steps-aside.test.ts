@@ -6,7 +6,10 @@ import { command, type Stream } from './stream.ts';
 
 const ENTRY = entryBytes(command(1, 1));
 
-/** The disks of n1 and n2 are filled first, with room for two entries aside. */
+/**
+ * Runs the checker after the disks of n1 and n2 were filled. The reserve allows two more entries while a disk
+ * is nearly full.
+ */
 function found(tell: (stream: Stream) => Stream): string | null {
   const checker = new StepsAside(8 * ENTRY);
   checker.onStrike(['n1', 'n2']);
@@ -16,24 +19,26 @@ function found(tell: (stream: Stream) => Stream): string | null {
 const nearlyFull = (stream: Stream, id: string): Stream => stream.step(id, { term: 1, nearlyFull: true });
 const roomy = (stream: Stream, id: string): Stream => stream.step(id, { term: 1 });
 
-test('a replica that steps aside and comes back passes, and another need not notice', () => {
+test('a run passes if one replica with a full disk stops accepting entries and later resumes', () => {
   expect(found((stream) => roomy(nearlyFull(stream.opened('n1'), 'n1'), 'n1').finish())).toBe(null);
 });
 
-test('somebody has to notice', () => {
+test('a run fails if no replica with a full disk stops accepting entries', () => {
   expect(found((stream) => roomy(stream.opened('n1'), 'n1').finish())).toBe(
-    'the disk of n1, n2 was filled, and nobody stepped aside',
+    'the disk of n1, n2 was filled, but no replica stopped accepting entries',
   );
-  expect(found((stream) => roomy(nearlyFull(stream.opened('n3'), 'n3'), 'n3').finish())).toMatch(/nobody/);
+  expect(found((stream) => roomy(nearlyFull(stream.opened('n3'), 'n3'), 'n3').finish())).toMatch(
+    /no replica stopped/,
+  );
 });
 
-test('whoever stepped aside has to come back', () => {
+test('a run fails if a replica stops accepting entries and never resumes', () => {
   expect(found((stream) => nearlyFull(stream.opened('n1'), 'n1').finish())).toBe(
-    'n1 stepped aside, and never came back',
+    'n1 stopped accepting entries because its disk was nearly full, and never resumed',
   );
 });
 
-test('no write of theirs may fail, and one of another replica may', () => {
+test('a failed write is a violation only on a replica whose disk was filled', () => {
   const failed = (stream: Stream, id: string): Stream => stream.opened(id).writeFailed(id);
   expect(found((stream) => failed(stream, 'n2'))).toMatch(/^a write of n2 failed/);
   expect(found((stream) => roomy(nearlyFull(failed(stream, 'n3').opened('n1'), 'n1'), 'n1').finish())).toBe(
@@ -41,7 +46,7 @@ test('no write of theirs may fail, and one of another replica may', () => {
   );
 });
 
-test('whoever stepped aside takes a quarter of the reserve and no more', () => {
+test('a replica with a nearly full disk may write at most a quarter of the reserve', () => {
   const aside = (count: number): string | null =>
     found((stream) => {
       nearlyFull(stream.opened('n1'), 'n1');
@@ -49,5 +54,7 @@ test('whoever stepped aside takes a quarter of the reserve and no more', () => {
       return count === 2 ? roomy(stream, 'n1').finish() : stream;
     });
   expect(aside(2)).toBe(null);
-  expect(aside(3)).toBe(`n1 wrote ${3 * ENTRY} bytes of entries since it said that its disk is nearly full`);
+  expect(aside(3)).toBe(
+    `n1 wrote ${3 * ENTRY} bytes of entries after it reported that its disk is nearly full`,
+  );
 });

@@ -14,12 +14,12 @@ import type { Message } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { CoveredDamage, LogDamage } from '../../../src/storage/contract.ts';
 
-/** The member of a node whose disk was never emptied. */
+/** Returns the member identity of a node whose disk was never wiped. */
 export function memberOf(id: NodeId): MemberId {
   return { id, incarnation: `disk-of-${id}` };
 }
 
-/** @param id - `index.term` of the entry that brings it. */
+/** @param id - The configuration's id: the `index.term` of its log entry. */
 export function votersOf(id: string, ...voters: readonly (NodeId | MemberId)[]): Configuration {
   return {
     id,
@@ -52,7 +52,7 @@ export function configured(
   return { kind: 'configuration', index, term, clusterId, configuration };
 }
 
-/** Where a log begins: after this entry, with this configuration. */
+/** Builds a floor (compaction point) at this entry, with this configuration. */
 export function floorAt(index: Index, term: Term, configuration = threeVoters): LogFloor {
   return { index, term, configuration };
 }
@@ -68,44 +68,50 @@ interface Seen {
   commit?: Index;
   applied?: Index;
   configuration?: Configuration;
-  /** In force when the step began, where it entered another. */
+  /** The configuration in force at the start of the step, if the step switched to a new one. */
   before?: Configuration | undefined;
   missing?: MissingEntries;
   nearlyFull?: boolean;
 }
 
 /**
- * What a cluster is seen to do, told one observation after another to one checker. Each method is one
- * observation, at the next millisecond; `violation` is the first thing the checker found.
+ * Feeds a scripted sequence of observations to one checker. Each observation happens one millisecond after
+ * the previous one. `violation` holds the first violation that the checker reported.
  */
 export class Stream {
   violation: Violation | null = null;
   readonly #checkers: CheckerSet;
   readonly #boots = new Map<NodeId, number>();
   readonly #members = new Map<NodeId, MemberId>();
-  /** The configuration last written to or recovered from each log. */
+  /** For each replica, the latest configuration written to or recovered from its log. */
   readonly #configurations = new Map<NodeId, Configuration>();
   #atMs = 0;
   #sequence = 0;
 
   readonly #rots: boolean;
 
-  /** @param options.rots - before each observation the disk of that replica rots, and nobody reads there. */
+  /**
+   * @param options.rots - If true, each observation is preceded by bit rot on that replica's disk, in data
+   *   that is never read.
+   */
   constructor(checker: Checker, options: { readonly rots?: boolean } = {}) {
     this.#checkers = new CheckerSet([checker]);
     this.#rots = options.rots ?? false;
   }
 
   /**
-   * @param seen.log - the terms of what was recovered, from entry 1 on, or from the one after the floor.
-   * @param seen.as - the replica's id, where it is not that of the machine: a double.
+   * Reports that a replica opened its storage.
+   *
+   * @param given.log - The terms of the recovered entries, starting after the floor (compaction point) or at
+   *   entry 1.
+   * @param given.as - The replica's id if it differs from the machine's, as it does for a copied disk.
    */
   opened(
     machine: NodeId,
     seen: {
       as?: NodeId;
       floor?: LogFloor;
-      /** Entry 1, where none are given and the log has one. */
+      /** The recovered configuration entries. Default: entry 1, if the log holds it. */
       configurations?: readonly ConfigurationEntry[];
       term?: Term;
       vote?: NodeId | null;
@@ -113,10 +119,10 @@ export class Stream {
       applied?: Index;
       boot?: number;
       incarnation?: string;
-      /** By the hard state that was recovered. */
+      /** The `missing` field of the recovered hard state. */
       missing?: MissingEntries;
       damage?: Omit<LogDamage, 'report'>;
-      /** Holes that a snapshot makes up for. */
+      /** The holes that a snapshot covers. */
       covered?: CoveredDamage['holes'];
     } = {},
   ): this {
@@ -153,7 +159,7 @@ export class Stream {
     });
   }
 
-  /** Hands a write to the storage. */
+  /** Reports that a replica issued a write to its storage. */
   wrote(
     id: NodeId,
     what: {
@@ -181,7 +187,7 @@ export class Stream {
     return this.#tell(id, { kind: 'write', write });
   }
 
-  /** Acknowledges every write of the replica so far. */
+  /** Reports that all of the replica's writes so far are durable. */
   persisted(id: NodeId): this {
     return this.#tell(id, {
       kind: 'persisted',
@@ -206,7 +212,7 @@ export class Stream {
       before,
     } = seen;
     const inForce = before === undefined ? [configuration] : [before, configuration];
-    // What no checker looks at is left out, so that these streams do not change with the core's insides.
+    // Fields that no checker reads are omitted, so that these tests do not depend on the core's internals.
     const state: Partial<RaftState> = {
       self: { ...this.#member(id), boot: this.#boot(id) },
       role,
@@ -267,7 +273,7 @@ export class Stream {
     return this.#tell(id, { kind: 'raft-event', event });
   }
 
-  /** Peers gave back what was missing, up to this entry. */
+  /** Reports that a replica's commit index advanced. */
   committed(id: NodeId, term: Term, commitIndex: Index): this {
     return this.#tell(id, { kind: 'raft-event', event: { kind: 'commit-advanced', term, commitIndex } });
   }
@@ -292,12 +298,12 @@ export class Stream {
     return this.#observe({ replica: id, kind: 'crashed', power: true });
   }
 
-  /** The process died before. */
+  /** Reports that a disk was wiped. The replica must have crashed first. */
   wiped(id: NodeId): this {
     return this.#observe({ replica: id, kind: 'wiped' });
   }
 
-  /** The process died before. */
+  /** Reports that a disk was rolled back. The replica must have crashed first. */
   rolledBack(id: NodeId): this {
     return this.#observe({ replica: id, kind: 'rolled-back' });
   }

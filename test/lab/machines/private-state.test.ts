@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StateMachineAtFault, underFaults } from '../../../lab/index.ts';
 
-/** Keeps its sum where nobody sees it but by asking. */
+/** A state machine that keeps its total in a private field, so that only queries reveal it. */
 class Votes {
   #total = 0;
   apply(votes: number): unknown {
@@ -37,17 +37,17 @@ type More = Partial<Parameters<typeof underFaults<Votes>>[0]>;
 const failureOf = async (stateMachine: () => Votes, more: More = {}): Promise<StateMachineAtFault> => {
   const commands = fc.nat(9);
   const failure = await underFaults({ stateMachine, commands, seed: 1, timeMs: 5_000, ...more }).then(
-    (report) => new Error(`it holds: ${JSON.stringify(report)}`),
+    (report) => new Error(`expected a failure, but the test passed: ${JSON.stringify(report)}`),
     (error: unknown) => error,
   );
   if (!(failure instanceof StateMachineAtFault)) throw failure;
   return failure;
 };
 
-describe('where only answers show the state, a machine is told of', () => {
+describe('when only queries reveal the state, underFaults reports', () => {
   it.each<[string, () => Votes, string, RegExp]>([
     [
-      'a snapshot that forgets',
+      'a snapshot that omits the state',
       () =>
         new (class extends Votes {
           override snapshot() {
@@ -55,10 +55,10 @@ describe('where only answers show the state, a machine is told of', () => {
           }
         })(),
       'snapshot-forgets',
-      /does not bring what query\(\) gives back/,
+      /does not restore the result of query\(\)/,
     ],
     [
-      'a snapshot that forgets what the next command replaces',
+      'a snapshot that omits state that the next command overwrites',
       () =>
         new (class extends Votes {
           override apply(votes: number) {
@@ -70,10 +70,10 @@ describe('where only answers show the state, a machine is told of', () => {
           }
         })(),
       'snapshot-forgets',
-      /does not bring what query\(\) gives back/,
+      /does not restore the result of query\(\)/,
     ],
     [
-      'a restore that adds',
+      'a restore that adds to the previous state',
       () =>
         new (class extends Votes {
           override async restore(chunks: AsyncIterable<Uint8Array>) {
@@ -81,10 +81,10 @@ describe('where only answers show the state, a machine is told of', () => {
           }
         })(),
       'restore-keeps',
-      /what query\(\) gives/,
+      /the result of query\(\)/,
     ],
     [
-      'a snapshot that is written as it is read',
+      'a snapshot that is generated lazily while it is read',
       () =>
         new (class extends Votes {
           override *snapshot() {
@@ -92,10 +92,10 @@ describe('where only answers show the state, a machine is told of', () => {
           }
         })(),
       'snapshot-late',
-      /what query\(\) gives/,
+      /the result of query\(\)/,
     ],
     [
-      'a query that takes the first away',
+      'a query that removes an item from a queue',
       () =>
         new (class extends Votes {
           #waiting: number[] = [];
@@ -114,10 +114,10 @@ describe('where only answers show the state, a machine is told of', () => {
           }
         })(),
       'query-changes',
-      /what query\(\) gives is not the same where it was asked before/,
+      /the result of query\(\) depends on whether queries were made before/,
     ],
     [
-      'answers that it remembers beyond a restore',
+      'a cached query result that survives a restore',
       () =>
         new (class extends Votes {
           #answer: unknown = null;
@@ -131,10 +131,10 @@ describe('where only answers show the state, a machine is told of', () => {
           }
         })(),
       'restore-keeps',
-      /leaves something of the state that it replaces: what query\(\) gives/,
+      /keeps part of the previous state: the result of query\(\)/,
     ],
     [
-      'a snapshot that empties it',
+      'a snapshot that clears the state',
       () =>
         new (class extends Votes {
           override snapshot() {
@@ -144,10 +144,10 @@ describe('where only answers show the state, a machine is told of', () => {
           }
         })(),
       'snapshot-changes',
-      /snapshot\(\) changes the state: then in the end what query\(\) gives is not the same/,
+      /snapshot\(\) changes the state: afterwards, the result of query\(\) differs at the end/,
     ],
     [
-      'an order that is lost',
+      'a snapshot that loses the iteration order',
       () =>
         new (class extends Votes {
           seen = new Set<number>();
@@ -166,10 +166,10 @@ describe('where only answers show the state, a machine is told of', () => {
           }
         })(),
       'snapshot-reordered',
-      /brings `seen` back in another order, and what query\(\) gives is not the same/,
+      /restores `seen` in a different order, and the result of query\(\) differs/,
     ],
     [
-      'chance',
+      'a use of randomness in apply()',
       () =>
         new (class extends Votes {
           override apply() {
@@ -178,7 +178,7 @@ describe('where only answers show the state, a machine is told of', () => {
           }
         })(),
       'time-or-chance',
-      /what query\(\) gives differs .* asks for Math\.random\(\), at .*private-state\.test\.ts:\d+/,
+      /the result of query\(\) differs .* calls Math\.random\(\), at .*private-state\.test\.ts:\d+/,
     ],
   ])('%s', async (_what, stateMachine, kind, sentence) => {
     const failure = await failureOf(stateMachine);
@@ -186,7 +186,7 @@ describe('where only answers show the state, a machine is told of', () => {
     expect(failure.kind).toBe(kind);
   });
 
-  it('a query that takes something away, though the next command cannot do without it', async () => {
+  it('a query that removes an item that the next command needs', async () => {
     class Queue extends Votes {
       #jobs = [1];
       override apply() {
@@ -200,7 +200,7 @@ describe('where only answers show the state, a machine is told of', () => {
     expect((await failureOf(() => new Queue())).kind).toBe('query-changes');
   });
 
-  it('a result that is the machine itself', async () => {
+  it('a result that is the state machine itself', async () => {
     class Fluent extends Votes {
       values: number[] | undefined = [];
       override apply(votes: number) {
@@ -212,7 +212,7 @@ describe('where only answers show the state, a machine is told of', () => {
     expect((await failureOf(() => new Fluent())).kind).toBe('shared-result');
   });
 
-  it('what it asked for as it was made', async () => {
+  it('a use of randomness in the constructor', async () => {
     class Salted extends Votes {
       #salt = Math.random();
       override apply() {
@@ -220,15 +220,15 @@ describe('where only answers show the state, a machine is told of', () => {
       }
     }
     expect((await failureOf(() => new Salted())).message).toMatch(
-      /or on Math\.random\(\), which whoever makes it asks for, at .*private-state\.test\.ts:\d+/,
+      /or on Math\.random\(\), which is called when the state machine is created, at .*private-state\.test\.ts:\d+/,
     );
   });
 });
 
-/** Lives that are led alone end earlier. */
+/** The number of commands after which the bugs below appear. Most standalone sequences are shorter. */
 const LONG = 40;
 
-it('a field that comes back in another form is shown in both', async () => {
+it('a field that is restored in a different representation is reported with both values', async () => {
   class Listing extends Votes {
     seen: unknown = new Set();
     override async restore(chunks: AsyncIterable<Uint8Array>) {
@@ -237,11 +237,11 @@ it('a field that comes back in another form is shown in both', async () => {
     }
   }
   expect((await failureOf(() => new Listing())).message).toMatch(
-    /does not bring `seen` back: it was Set\(0\) \{\}, and is \[\]\. If that means the same, say by the option `state`/,
+    /does not restore `seen`: it was Set\(0\) \{\}, but is now \[\]\. If these are equivalent, use the `state` option/,
   );
 });
 
-describe('in clusters, whose lives are longer,', () => {
+describe('for bugs that need a long command sequence, underFaults', () => {
   class Counting extends Votes {
     count = 0;
     override apply(votes: number) {
@@ -257,7 +257,7 @@ describe('in clusters, whose lives are longer,', () => {
     }
   }
 
-  it('a machine is held against its model', async () => {
+  it('reports a result that differs from the model', async () => {
     const model = () => {
       let count = 0;
       return {
@@ -269,10 +269,10 @@ describe('in clusters, whose lives are longer,', () => {
     };
     const { kind, message } = await failureOf(() => new Counting(), { model });
     expect(kind).toBe('model');
-    expect(message).toContain(`gave ${LONG + 1}; the model gives ${LONG}`);
+    expect(message).toContain(`returned ${LONG + 1}; the model returns ${LONG}`);
   });
 
-  it('replicas have to be in the same state', async () => {
+  it('reports a field that differs between replicas', async () => {
     class Drifting extends Counting {
       drift = 0;
       override apply(votes: number) {
@@ -286,7 +286,7 @@ describe('in clusters, whose lives are longer,', () => {
     expect(message).toContain('`drift` differs');
   });
 
-  it('the command that a machine does not get over is told', async () => {
+  it('reports a command that throws, with a reproduction that needs no cluster', async () => {
     class Short extends Counting {
       override apply(votes: number) {
         if (this.count === LONG) throw new Error('full');
@@ -295,18 +295,18 @@ describe('in clusters, whose lives are longer,', () => {
     }
     const { kind, message } = await failureOf(() => new Short());
     expect(kind).toBe('throws');
-    expect(message).toContain('One state machine alone shows it');
+    expect(message).toContain('A single state machine reproduces the failure');
   });
 });
 
-it('commands that no log takes are told', async () => {
+it('a command that is too large for the log is reported', async () => {
   const commands = fc.constant('x'.repeat(17 * 1024 * 1024) as never);
   const { kind, message } = await failureOf(() => new Votes(), { commands });
   expect(kind).toBe('command-refused');
-  expect(message).toMatch(/it has \d+ bytes, and a replica takes up to 16777216/);
+  expect(message).toMatch(/it is \d+ bytes long, but a replica accepts at most 16777216/);
 });
 
-it('large commands are fewer, so that a cluster takes no longer', async () => {
+it('a cluster is given fewer commands when they are large, so that the run takes no longer', async () => {
   const commands = fc.constant('x'.repeat(1024 * 1024));
   class Lengths extends Votes {
     override apply(text: never) {
@@ -324,7 +324,7 @@ it('large commands are fewer, so that a cluster takes no longer', async () => {
   expect(tried.commands).toBeLessThanOrEqual(8);
 });
 
-it('a large state is tried alone at least once, with a snapshot between commands', async () => {
+it('a large state gets at least one standalone trial with a snapshot, however small the time budget is', async () => {
   class Shop {
     readonly stock = new Map(Array.from({ length: 50_000 }, (_, at) => [`article ${at}`, 10]));
     orders = 0;
@@ -352,7 +352,7 @@ it('a large state is tried alone at least once, with a snapshot between commands
     () => null,
     (error: unknown) => error as StateMachineAtFault,
   );
-  expect(failure?.message).toMatch(/a snapshot after \d commands? does not bring `orders` back/);
+  expect(failure?.message).toMatch(/a snapshot after \d commands? does not restore `orders`/);
   const [, replay = ''] = /replay: '(alone:5:.*)'/.exec(failure?.message ?? '') ?? [];
   await expect(underFaults({ ...options, replay, timeMs: 60_000 })).rejects.toMatchObject({
     kind: failure?.kind,

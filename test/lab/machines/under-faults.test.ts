@@ -4,7 +4,9 @@ import { type Order, Inventory as Sound } from '../../../examples/inventory/inve
 import { StateMachineAtFault, underFaults } from '../../../lab/index.ts';
 import { CommandRefused } from '../../../src/index.ts';
 
-/** What is planted below gives other things than it should. */
+/**
+ * The inventory's interface with loose result types, because the buggy subclasses below return other values.
+ */
 interface Loose extends Pick<Sound, 'stock' | 'reserved' | 'bySku'> {
   apply(order: Order): unknown;
   query(): unknown;
@@ -29,13 +31,14 @@ async function failureOf(
     (report) => report,
     (error: unknown) => error,
   );
-  if (!(failure instanceof StateMachineAtFault)) throw new Error(`it holds: ${JSON.stringify(failure)}`);
+  if (!(failure instanceof StateMachineAtFault))
+    throw new Error(`expected a failure, but the test passed: ${JSON.stringify(failure)}`);
   return failure;
 }
 
 const sent: Order[] = [];
 
-class Drawn extends Inventory {
+class RandomResult extends Inventory {
   override apply(order: Order) {
     super.apply(order);
     return Math.random() < 0.5;
@@ -122,7 +125,7 @@ class Overselling extends Inventory {
     return this.reserved;
   }
 }
-/** Draws its answers after so many commands. */
+/** A state machine that returns random results once it has applied more than `limit` commands. */
 class Tired extends Inventory {
   count = 0;
   readonly #limit: number;
@@ -146,21 +149,24 @@ class Tired extends Inventory {
   }
 }
 
-/** Milliseconds of the processor: a busy machine takes longer, and no more of them. */
+/**
+ * Returns the CPU time used since `since`, in milliseconds. Unlike wall time, it does not grow on a busy
+ * host.
+ */
 function workOf(since: NodeJS.CpuUsage): number {
   const { user, system } = process.cpuUsage(since);
   return (user + system) / 1000;
 }
 
-describe('a state machine under faults', () => {
-  it('holds, within the time that test runners leave', async () => {
+describe('underFaults', () => {
+  it('passes a correct state machine within the default timeout of test runners', async () => {
     const since = process.cpuUsage();
     const report = await underFaults({ stateMachine: () => new Inventory(), commands: orders, invariant });
     expect(workOf(since)).toBeLessThan(5_000);
     expect(report.sequences).toBeGreaterThan(0);
   });
 
-  it('is judged by a part of its first cluster where there is no time for more', async () => {
+  it('checks a shortened run of the first cluster when the time budget is too small for more', async () => {
     const options = { stateMachine: () => new Inventory(), commands: orders, seed: 8 };
     const whole = await underFaults({ ...options, runs: 1, timeMs: 60_000 });
     const part = await underFaults({ ...options, timeMs: 1 });
@@ -172,7 +178,7 @@ describe('a state machine under faults', () => {
     expect((await failureOf(() => new Tired(6), { seed: 8, replay })).message).toContain(replay);
   });
 
-  it('holds, and says what was tried', async () => {
+  it('passes a correct state machine and reports how much it tested', async () => {
     const report = await underFaults({
       stateMachine: () => new Inventory(),
       commands: orders,
@@ -188,35 +194,54 @@ describe('a state machine under faults', () => {
   });
 
   it.each([
-    ['time-or-chance', Drawn, /asks for Math\.random\(\), at Drawn\.apply .*under-faults\.test\.ts:\d+/],
-    ['time-or-chance', Dated, /`changedAt` differs .* asks for Date\.now\(\), at Dated\.apply/],
-    ['snapshot-forgets', Forgetful, /a snapshot after \d commands? does not bring `reserved` back/],
-    ['snapshot-late', Late, /shows what later commands changed, as it is read later/],
-    ['shared-result', Open, /query\(\) gave .* it is a part of the state\. Return a copy/],
+    [
+      'time-or-chance',
+      RandomResult,
+      /calls Math\.random\(\), at RandomResult\.apply .*under-faults\.test\.ts:\d+/,
+    ],
+    ['time-or-chance', Dated, /`changedAt` differs .* calls Date\.now\(\), at Dated\.apply/],
+    ['snapshot-forgets', Forgetful, /a snapshot after \d commands? does not restore `reserved`/],
+    ['snapshot-late', Late, /includes changes from later commands if it is read late/],
+    ['shared-result', Open, /query\(\) returned .* it is part of the state\. Return a copy/],
     [
       'shared-result',
       Given,
-      /what apply\(\) gave changes .* the state machine still uses it\. Return a copy/,
+      /mutating the result of apply\(\) changes .* the state machine still uses the returned object\. Return a copy/,
     ],
-    ['snapshot-reordered', Sorted, /brings `bySku` back in another order, and apply\(\) goes by that order/],
-    ['effect-outside', Sending, /apply\(\) changes `sent`, which is not the state machine’s own/],
-    ['half-done', Hasty, /was refused and had changed `reserved` already: check first, then change/],
-    ['throws', Throwing, /threw Error: sold out, and had changed `reserved` before it did/],
-    ['waits', Waiting, /apply\(.*\) waits for the real world/],
-    ['restore-keeps', Keeping, /restore\(\) leaves something of the state that it replaces: `bySku`/],
+    [
+      'snapshot-reordered',
+      Sorted,
+      /restores `bySku` in a different order, and apply\(\) depends on that order/,
+    ],
+    ['effect-outside', Sending, /apply\(\) changes `sent`, which is outside the state machine/],
+    [
+      'half-done',
+      Hasty,
+      /was refused after it had already changed `reserved`: validate the command before changing any state/,
+    ],
+    [
+      'throws',
+      Throwing,
+      /threw Error: sold out after it had changed `reserved`, which leaves the command partly applied/,
+    ],
+    ['waits', Waiting, /apply\(.*\) waits for something outside the simulation/],
+    ['restore-keeps', Keeping, /restore\(\) keeps part of the previous state: `bySku`/],
     ['invariant', Overselling, /the invariant is broken, after \{ kind: 'reserve'/],
-  ] as const)('is told of %s: %o', async (kind, Machine, sentence) => {
-    const since = process.cpuUsage();
-    const failure = await failureOf(() => new Machine());
-    expect(failure.kind).toBe(kind);
-    expect(failure.message).toMatch(sentence);
-    expect(workOf(since)).toBeLessThan(4_500);
-    const [, replay] = /replay: '(.*)'/.exec(failure.message) ?? [];
-    const again = await failureOf(() => new Machine(), { seed: 8, replay: replay ?? 'none' });
-    expect(again.kind).toBe(kind);
-  });
+  ] as const)(
+    'reports a bug of kind %s in %o, with a replay string that reproduces it',
+    async (kind, Machine, sentence) => {
+      const since = process.cpuUsage();
+      const failure = await failureOf(() => new Machine());
+      expect(failure.kind).toBe(kind);
+      expect(failure.message).toMatch(sentence);
+      expect(workOf(since)).toBeLessThan(4_500);
+      const [, replay] = /replay: '(.*)'/.exec(failure.message) ?? [];
+      const again = await failureOf(() => new Machine(), { seed: 8, replay: replay ?? 'none' });
+      expect(again.kind).toBe(kind);
+    },
+  );
 
-  it('is held against a model', async () => {
+  it('compares results with a model', async () => {
     class Doubling {
       #reserved = 0;
       apply({ kind, n }: Order) {
@@ -226,28 +251,28 @@ describe('a state machine under faults', () => {
     }
     const failure = await failureOf(() => new Inventory(), { model: () => new Doubling() });
     expect(failure.kind).toBe('model');
-    expect(failure.message).toMatch(/apply\(.*\) gave .*; the model gives/);
+    expect(failure.message).toMatch(/apply\(.*\) returned .*; the model returns/);
   });
 
-  it('is tried in clusters, where longer lives are led, and what they show is made small', async () => {
+  it('finds a bug that appears only after the long command sequences of a cluster run', async () => {
     const failure = await failureOf(() => new Tired(130), { timeMs: 10_000 });
-    expect(failure.message).toMatch(/asks for Math\.random\(\)/);
+    expect(failure.message).toMatch(/calls Math\.random\(\)/);
     expect(failure.message).toContain("replay: 'cluster:");
   });
 
-  it('does the same for the same seed', async () => {
+  it('gives the same report for the same seed', async () => {
     const options = { commands: orders, seed: 42, runs: 2, timeMs: 60_000 };
     const tried = () => underFaults({ ...options, stateMachine: () => new Inventory() });
     expect(await tried()).toEqual(await tried());
   });
 
-  it('gives time and chance back', async () => {
+  it('restores the global clock, random and timer functions afterwards', async () => {
     const before = [Date, Math.random, setTimeout, clearTimeout, Object.hasOwn(performance, 'now')];
     await underFaults({ stateMachine: () => new Inventory(), commands: orders, timeMs: 100, runs: 1 });
     expect([Date, Math.random, setTimeout, clearTimeout, Object.hasOwn(performance, 'now')]).toEqual(before);
   });
 
-  it('refuses a replay that nobody gave', async () => {
+  it('rejects a malformed replay string', async () => {
     const options = { stateMachine: () => new Inventory(), commands: fc.constant({} as Order) };
     await expect(underFaults({ ...options, replay: 'yesterday' })).rejects.toThrow(/replay: expected/);
   });

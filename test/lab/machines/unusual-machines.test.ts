@@ -10,7 +10,7 @@ vi.mock('./mail.ts', () => ({ sendMail: vi.fn() }));
 const numbers = fc.nat(9);
 const quick = { commands: numbers, seed: 7, timeMs: 1_500, runs: 2 };
 
-/** Adds up, and can be restored. */
+/** A correct state machine that sums its commands and supports snapshots. */
 class Sum {
   total = 0;
   apply(command: number, _meta?: ApplyMeta): unknown {
@@ -36,10 +36,10 @@ const kindOf = async (stateMachine: () => Sum, more: object = {}): Promise<strin
     (error: unknown) => (error instanceof StateMachineAtFault ? error.kind : String(error)),
   );
 
-describe('nothing is said of a machine', () => {
+describe('underFaults accepts a state machine', () => {
   it.each<[string, () => Sum, object?]>([
     [
-      'that gives nothing',
+      'that returns nothing from apply()',
       () =>
         new (class extends Sum {
           override apply(command: number) {
@@ -48,7 +48,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'that goes by where a command stands in the log, and refuses some',
+      'that uses the log position of a command and refuses some commands',
       () =>
         new (class extends Sum {
           override apply(command: number, meta: ApplyMeta) {
@@ -58,7 +58,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'whose query refuses',
+      'whose query throws CommandRefused',
       () =>
         new (class extends Sum {
           override query() {
@@ -67,7 +67,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'whose query tells the time',
+      'whose query returns the current time',
       () =>
         new (class extends Sum {
           override query() {
@@ -76,7 +76,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'that gives an error, nothing in a field, and a zero below zero',
+      'that returns an Error, an undefined field and negative zero',
       () =>
         new (class extends Sum {
           last: unknown = { of: undefined };
@@ -91,7 +91,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'that knows a date when it sees one',
+      'that compares the constructor of a date with the global Date',
       () =>
         new (class extends Sum {
           override apply(command: number) {
@@ -100,7 +100,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'that sets timers which change nothing, or are cleared',
+      'that sets timers that change nothing or are cleared',
       () =>
         new (class extends Sum {
           override apply(command: number) {
@@ -111,7 +111,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'that has a field only after the first command, and writes that down',
+      'with a field that is undefined until the first command and is included in snapshots',
       () =>
         new (class extends Sum {
           last: number | undefined;
@@ -132,7 +132,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'whose query uses up the question',
+      'whose query mutates its argument',
       () =>
         new (class extends Sum {
           override query(words: string[] = []) {
@@ -144,7 +144,7 @@ describe('nothing is said of a machine', () => {
       { queries: fc.array(fc.constantFrom('a', 'b'), { minLength: 1 }) },
     ],
     [
-      'whose query tells since when it runs, and for how long',
+      'whose query returns its start time and a real clock reading',
       () =>
         new (class extends Sum {
           #since = Date.now();
@@ -154,7 +154,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'whose bytes come back in a buffer',
+      'whose Uint8Array field is restored as a Buffer',
       () =>
         new (class extends Sum {
           bytes = new Uint8Array(2);
@@ -165,7 +165,7 @@ describe('nothing is said of a machine', () => {
         })(),
     ],
     [
-      'that counts its snapshots, and knows when it was restored',
+      'that counts its snapshots and records when it was restored',
       () =>
         new (class extends Sum {
           snapshots = 0;
@@ -180,7 +180,7 @@ describe('nothing is said of a machine', () => {
           }
         })(),
     ],
-    ['in a cluster of two', () => new Sum(), { replicas: 2, runs: 4, timeMs: 3_000 }],
+    ['in a cluster of two replicas', () => new Sum(), { replicas: 2, runs: 4, timeMs: 3_000 }],
   ])('%s', async (_what, make, more) => {
     expect(await kindOf(make, more)).toBeNull();
   });
@@ -188,14 +188,14 @@ describe('nothing is said of a machine', () => {
 
 const STATUS = { open: { rank: 1 }, closed: { rank: 2 } };
 
-describe('a machine is told of', () => {
-  it('a constant of the program that it gives away, and the program is not harmed', async () => {
+describe('with a buggy state machine, underFaults', () => {
+  it('leaves a shared constant unchanged after the state machine returned it', async () => {
     class Labelled extends Sum {
       override apply(command: number) {
         super.apply(command);
         return command % 2 === 0 ? STATUS.open : STATUS.closed;
       }
-      // Whoever changes what it gave changes what it says.
+      // Mutating a result of `apply` changes the result of this query.
       override query() {
         return JSON.stringify(STATUS);
       }
@@ -204,7 +204,7 @@ describe('a machine is told of', () => {
     expect(STATUS).toEqual({ open: { rank: 1 }, closed: { rank: 2 } });
   });
 
-  it('mail that it sends', async () => {
+  it('reports a call to a mocked function as a side effect', async () => {
     class Sending extends Sum {
       override apply(command: number) {
         sendMail(`${command}`);
@@ -214,7 +214,7 @@ describe('a machine is told of', () => {
     expect(await kindOf(() => new Sending())).toBe('effect-outside');
   });
 
-  it('a moment that it compares the time with, however near', async () => {
+  it('reports a comparison of the clock with a deadline in the near future', async () => {
     const expiresAt = Date.now() + 3_600_000;
     class Coupon extends Sum {
       override apply(command: number) {
@@ -240,7 +240,7 @@ describe('a machine is told of', () => {
   }
   it.each<[string, () => Sum, RegExp]>([
     [
-      'a timer that changes it later',
+      'reports a timer that changes the state later',
       () =>
         new (class extends Sum {
           override apply(command: number) {
@@ -253,7 +253,7 @@ describe('a machine is told of', () => {
       /apply\(\) sets a timer, at .*apply.*unusual-machines\.test\.ts:\d+.* which changes `total` later/,
     ],
     [
-      'half a change that only its answers show',
+      'reports a refused command that changed private state',
       () =>
         new (class extends Sum {
           #left = 20;
@@ -266,10 +266,10 @@ describe('a machine is told of', () => {
             return this.#left;
           }
         })(),
-      /was refused and had changed .* already: check first, then change/,
+      /was refused after it had already changed .*: validate the command before changing any state/,
     ],
     [
-      'a query that counts how often it is asked',
+      'reports a query that increments a counter',
       () =>
         new (class extends Sum {
           asked = 0;
@@ -281,7 +281,7 @@ describe('a machine is told of', () => {
       /query\(\) changes `asked`/,
     ],
     [
-      'a restore that waits for nothing',
+      'reports a restore that does not await its reads',
       () =>
         new (class extends Sum {
           override async restore(chunks: AsyncIterable<Uint8Array>) {
@@ -290,10 +290,10 @@ describe('a machine is told of', () => {
             });
           }
         })(),
-      /restore\(\) was done before it had read the whole of a snapshot/,
+      /restore\(\) finished before it had read all of a snapshot/,
     ],
     [
-      'a restore that takes the first chunk for all',
+      'reports a restore that reads only the first chunk',
       () =>
         new (class extends Sum {
           override async restore(chunks: AsyncIterable<Uint8Array>) {
@@ -303,38 +303,38 @@ describe('a machine is told of', () => {
             }
           }
         })(),
-      /restore\(\) was done before it had read the whole of a snapshot/,
+      /restore\(\) finished before it had read all of a snapshot/,
     ],
     [
-      'a restore that cuts characters',
+      'reports a restore that splits multi-byte characters',
       () => new Named(),
-      /a snapshot after \d+ commands? does not bring `name` back/,
+      /a snapshot after \d+ commands? does not restore `name`/,
     ],
     [
-      'text for a snapshot',
+      'reports a snapshot that returns a string instead of bytes',
       () =>
         new (class extends Sum {
           override snapshot() {
             return `${this.total}` as never;
           }
         })(),
-      /snapshot\(\) gave '\d' for a chunk, and chunks are bytes/,
+      /snapshot\(\) returned '\d' as a chunk, but chunks must be bytes/,
     ],
     [
-      'no return in a snapshot',
+      'reports a snapshot that returns nothing',
       () => Object.assign(new Sum(), { snapshot: () => undefined as never }),
-      /snapshot\(\) gave nothing: is there a `return`\?/,
+      /snapshot\(\) returned nothing: is a `return` missing\?/,
     ],
     [
-      'a promise for a snapshot',
+      'reports a snapshot that returns a promise',
       () => Object.assign(new Sum(), { snapshot: async () => [] as never }) as never,
-      /snapshot\(\) gave a promise, and has to give its chunks at once/,
+      /snapshot\(\) returned a promise, but must return its chunks synchronously/,
     ],
   ])('%s', async (_what, stateMachine, sentence) => {
     await expect(underFaults({ stateMachine, ...quick })).rejects.toThrow(sentence);
   });
 
-  it('a snapshot that cannot be taken', async () => {
+  it('reports a snapshot that throws', async () => {
     class Broken extends Sum {
       override snapshot(): Iterable<Uint8Array> {
         return [Buffer.from(JSON.stringify({ total: BigInt(this.total) }))];
@@ -344,37 +344,39 @@ describe('a machine is told of', () => {
   });
 });
 
-describe('options', () => {
-  it('are refused with all that is wrong with them', async () => {
+describe('the setup of underFaults', () => {
+  it('rejects invalid options and lists every problem', async () => {
     const options = { ...quick, commands: 7, faults: ['crsh'], timeMs: '2s', invariants: () => true };
     const refused = await underFaults(options as never).catch((error: unknown) => error);
     expect(refused).toBeInstanceOf(InvalidOptions);
     for (const mistake of [
       'stateMachine: expected a function',
-      'commands: expected an arbitrary of fast-check',
+      'commands: expected a fast-check arbitrary',
       'faults: expected a list of crash',
-      'timeMs: expected a whole number from 1',
-      'invariants is no option; did you mean invariant?',
+      'timeMs: expected an integer from 1',
+      'invariants is not an option; did you mean invariant?',
     ])
       expect(String(refused)).toContain(mistake);
     await expect(underFaults(undefined as never)).rejects.toThrow(/an object with at least `stateMachine`/);
   });
 
-  it('that look right and cannot work are named', async () => {
+  it('rejects stateMachine and invariant functions that have the right type but cannot work', async () => {
     const one = new Sum();
-    expect(await kindOf(() => one)).toMatch(/^TypeError: stateMachine: it gave the same object twice/);
+    expect(await kindOf(() => one)).toMatch(
+      /^TypeError: stateMachine: the function returned the same object twice/,
+    );
     expect(await kindOf(() => new Sum(), { invariant: async () => false })).toMatch(
-      /^TypeError: invariant: it gave a promise/,
+      /^TypeError: invariant: the function returned a promise/,
     );
     expect(await kindOf(() => new Sum(), { invariant: (sum: Sum) => (sum.total += 1) })).toMatch(
-      /^TypeError: invariant: it changes `total`/,
+      /^TypeError: invariant: the function changes `total`/,
     );
     expect(await kindOf((async () => new Sum()) as never)).toMatch(
-      /stateMachine: expected to get an object with apply\(\) and query\(\), found a promise/,
+      /stateMachine: expected the function to return an object with apply\(\) and query\(\), found a promise/,
     );
   });
 
-  it('leave fake timers as they were', async () => {
+  it('leaves installed fake timers in place', async () => {
     vi.useFakeTimers({ now: 5, toFake: ['Date'] });
     try {
       await kindOf(() => new Sum(), { timeMs: 200, runs: 0 });
@@ -385,7 +387,7 @@ describe('options', () => {
   });
 });
 
-it('a trial ends in time though no timer goes by, and has seen a cluster however short it is', async () => {
+it('underFaults finishes under fake timers, and runs at least one cluster with a short time budget', async () => {
   vi.useFakeTimers();
   try {
     const { clusters } = await underFaults({ stateMachine: () => new Sum(), commands: numbers, timeMs: 300 });
@@ -395,7 +397,7 @@ it('a trial ends in time though no timer goes by, and has seen a cluster however
   }
 });
 
-it('who waits for time in a loop comes to its end in a cluster too', async () => {
+it('a state machine that busy-waits on the clock also terminates in a simulated cluster', async () => {
   class Busy extends Sum {
     override apply(command: number) {
       for (const until = performance.now() + 1; performance.now() < until; );
@@ -406,19 +408,19 @@ it('who waits for time in a loop comes to its end in a cluster too', async () =>
   expect(tried.commands).toBeGreaterThan(0);
 });
 
-it('clients of a long scenario are at work all along', async () => {
+it('clients send commands throughout a long scenario', async () => {
   const scenario = parseScenario({
     text: 'duration: 20s\ntimeline: [{at: 15s, for: 2s, crash: leader}]',
     file: 'long.yaml',
   });
-  // No plain data, which a state machine must not change.
+  // Use a class instance, because changing captured plain data would be reported as a side effect.
   const seen = new (class {
     from = Number.POSITIVE_INFINITY;
     to = 0;
   })();
   class Counting extends Sum {
     override apply(command: number) {
-      // The clocks of a cluster begin together, and far from all others.
+      // All clocks in a cluster start near this time, far from the clocks of standalone instances.
       const now = Date.now();
       if (Math.abs(now - 1_767_225_600_000) < 3_600_000) {
         seen.from = Math.min(seen.from, now);
