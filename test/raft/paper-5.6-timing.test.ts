@@ -86,13 +86,14 @@ describe('timing and availability (paper 5.6)', () => {
       cluster.delayMs = 1500;
       cluster.live(60_000);
       expect(cluster.commitIndex).toBe(0);
-      for (const [term, leaders] of cluster.leadersByTerm)
-        expect(leaders.size, `leaders of term ${term}`).toBe(1);
       // Safety does not depend on timing. With faster messages, the cluster becomes available again.
       cluster.delayMs = 5;
       cluster.live(20_000);
       expect(cluster.leaders).toHaveLength(1);
       expect(cluster.commitIndex).toBeGreaterThan(1);
+      expect(cluster.leadersByTerm.size).toBeGreaterThan(0);
+      for (const [term, leaders] of cluster.leadersByTerm)
+        expect(leaders.size, `leaders of term ${term}`).toBe(1);
       cluster.checkWholeLogs();
     }
   });

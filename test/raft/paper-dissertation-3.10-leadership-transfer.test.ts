@@ -168,10 +168,10 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('a newly added voter can be the target, because it has the configuration that lists it (ZOO M6)', () => {
-    const cluster = new ChangingCluster('abcd', 'd');
+    const cluster = new ChangingCluster('abc', 'd');
     cluster.elect('a');
     cluster.run(300);
-    cluster.change('a', { add: [memberOf('d')] });
+    expect(cluster.change('a', { add: [memberOf('d')] })).toMatchObject({ accepted: true });
     cluster.run(3000);
     expect(cluster.membersAt('a')).toBe('abcd||');
     cluster.transfer('a', 'd');

@@ -76,7 +76,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
         message: { kind: 'RequestPreVote', term: 3, lastLogIndex: 2, lastLogTerm: 2 },
       });
     }
-    expect(cluster.underWay('PreVoteResponse').every(({ granted }) => granted)).toBe(true);
+    expect(cluster.underWay('PreVoteResponse').map(({ granted }) => granted)).toEqual([true, true, true]);
     expect(cluster.core('n2').deadline).toBe(before);
   });
 

@@ -57,9 +57,16 @@ describe('a read', () => {
 
   test("on a learner is granted like any other, but a learner's response confirms no read", () => {
     const cluster = led();
-    const readId = cluster.read('n1');
-    cluster.settle(notTo('n2', 'n3'));
-    expect(cluster.grantedAt('n1', readId)).toBe(null);
+    cluster.core('n1').proposeMembership(cluster.now, { demote: ['n3'] }, null);
+    cluster.drain(cluster.replica('n1'));
+    cluster.run(1000);
+    const { commitIndex, configurations } = cluster.core('n1').state;
+    expect(configurations.at(-1)?.configuration.learners.map(({ id }) => id)).toEqual(['n3']);
+    const readId = cluster.read('n3');
+    cluster.settle(notTo('n2'));
+    expect(cluster.grantedAt('n3', readId)).toBe(null);
+    cluster.run(200);
+    expect(cluster.grantedAt('n3', readId)).toBe(commitIndex);
   });
 
   test('from a non-member is dropped', () => {
