@@ -4,7 +4,7 @@ import type { Configuration, Member } from '../../src/raft/membership/configurat
 import { members } from '../../src/raft/membership/configuration.ts';
 import { currentConfiguration } from '../../src/raft/membership/membership.ts';
 import type { MembershipChange, RefusedMembership } from '../../src/raft/membership/membership-change.ts';
-import { replica as pairOf } from './sample-log.ts';
+import { replica as initialMemberOf } from './sample-log.ts';
 import type { TraceCluster } from './trace-cluster.ts';
 import type { TraceTeller } from './trace-teller.ts';
 import type { Link, Words } from './trace-words.ts';
@@ -289,7 +289,7 @@ function shown(cluster: TraceCluster, [what = '', id = '']: readonly string[]): 
  */
 function laterLives(configuration: Configuration): string {
   const all = members(configuration);
-  const lives = all.filter(({ id, incarnation }) => incarnation !== pairOf(id).incarnation);
+  const lives = all.filter(({ id, incarnation }) => incarnation !== initialMemberOf(id).incarnation);
   const moved = all.filter(({ id, address }) => address !== `${id}:1`);
   const told = [
     ['as', lives.map(({ incarnation }) => incarnation)],
