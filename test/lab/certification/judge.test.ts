@@ -262,13 +262,16 @@ describe('the recovery check after damage fails', () => {
 describe('an acknowledged snapshot', () => {
   const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
   const written = { index: 2, term: 1, configuration, content: Buffer.from('state') };
-  const digest = 'fc6e35be8e5be60ae9c63a5d9bb2c3b0fa7d8ff9ecfbb4cb90ed02b0a3e4d3a9';
+  const digest = createHash('sha256').update(written.content).digest('hex');
   const kept = withGroup(expectation, orders, { snapshot: written, snapshots: [written] });
 
   it('must survive power loss, and after damage may be missing but not altered', () => {
     expect(() => judgeCrash(look(told), kept)).toThrow(/expected the snapshot of orders at 2/);
     expect(judgeDamage(look(told), kept)).toBe('snapshot lost');
     const meta = { index: 2, term: 1, configuration, size: 5, digest };
+    const intact = look(told, { snapshot: { meta, content: written.content } });
+    expect(() => judgeCrash(intact, kept)).not.toThrow();
+    expect(judgeDamage(intact, kept)).toBe('clean');
     const other = look(told, { snapshot: { meta, content: Buffer.from('stade') } });
     expect(() => judgeDamage(other, kept)).toThrow(/that was never written/);
   });

@@ -219,17 +219,25 @@ describe('quorum arithmetic', () => {
     .map(([voters, outgoing]) => joint('1.1', voters, outgoing));
 
   test('disjointQuorums returns valid, disjoint quorums, and finds none for configurations that may follow each other', () => {
+    const cases = { disjoint: 0, successive: 0 };
     fc.assert(
       fc.property(any, any, (a, b) => {
         const apart = disjointQuorums(a, b);
         if (apart) {
+          cases.disjoint += 1;
           const [here, there] = apart.map((pairs) => new Set(pairs));
           expect(isQuorum(a, here ?? new Set()) && isQuorum(b, there ?? new Set())).toBe(true);
           expect([...(here ?? [])].some((pair) => there?.has(pair))).toBe(false);
         }
-        if (mayFollow(a, b)) expect(apart).toBe(null);
+        if (mayFollow(a, b)) {
+          cases.successive += 1;
+          expect(apart).toBe(null);
+        }
       }),
+      { numRuns: 3_000 },
     );
+    expect(cases.disjoint).toBeGreaterThan(0);
+    expect(cases.successive).toBeGreaterThan(0);
   });
 
   test.each<[string, Configuration, Configuration, boolean]>([

@@ -356,7 +356,12 @@ describe('persisted-survives after bit rot', () => {
     const repaired = (stream: Stream): Stream => noted(stream.repaired('n2', 3, 6));
     const whole: Recovered = { ...voted, log: [1, 1, 2, 2, 2, 3], missing };
     expect(then(holes, (stream) => repaired(stream).opened('n2', whole))).toBe(null);
-    expect(then(holes, (stream) => repaired(stream).opened('n2', { ...prefix, log: [1, 1] }))).not.toBe(null);
+    expect(then(holes, (stream) => repaired(stream).opened('n2', { ...prefix, log: [1, 1] }))).toMatch(
+      /^n2 recovered term 3 with a vote for n1, having persisted .* missing up to 6 of term 3$/,
+    );
+    expect(then(holes, (stream) => repaired(stream).opened('n2', { ...whole, log: [1, 1] }))).toMatch(
+      /^n2 persisted entry 3 of term 2, never truncated it/,
+    );
   });
 
   test("expects the leader's entries once they have replaced the missing ones", () => {

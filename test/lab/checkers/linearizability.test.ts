@@ -466,10 +466,13 @@ describe('the search agrees with the brute-force definition of linearizability',
 });
 
 test('a reported contradiction is non-linearizable by itself, and becomes linearizable without any one operation', () => {
+  let contradictions = 0;
   fc.assert(
     fc.property(smallHistory, (operations) => {
       const found = checkLinearizable(operations);
-      if (!found || 'undecided' in found) return;
+      if (found === null) return;
+      if ('undecided' in found) throw new Error('a short history was undecided');
+      contradictions += 1;
       // Consider only the history up to the last return in the contradiction, and ignore all other results.
       const until = Math.max(...found.operations.map(({ outcome }) => outcome?.sequence ?? 0));
       const bound = (core: readonly Operation[]): Operation[] =>
@@ -488,4 +491,5 @@ test('a reported contradiction is non-linearizable by itself, and becomes linear
     }),
     { numRuns: 3_000, seed: 1 },
   );
+  expect(contradictions).toBeGreaterThan(100);
 });
