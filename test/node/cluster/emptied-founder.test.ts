@@ -123,7 +123,7 @@ describe('a replica whose storage is left over from a different cluster than tha
     const saying = (node: Node, words: string) =>
       eventually(() => truth(node.status().notReady?.includes(words) === true));
     await saying(left, `belongs to cluster ${clusterId}, and nothing of that is on n2, n3`);
-    await saying(other, `is known to n1 of cluster ${clusterId}`);
+    await saying(other, `is known to n1 of the existing cluster ${clusterId}`);
   });
 });
 
