@@ -30,6 +30,7 @@ async function digests(all: readonly Node[]): Promise<Set<string>> {
   const last = Math.max(...all.map((node) => node.status().appliedIndex));
   await eventually(() => truth(all.every((node) => node.status().appliedIndex === last)));
   const metas = await Promise.all(all.map((node) => node.snapshot()));
+  expect(metas).not.toContain(null);
   return new Set(metas.map((meta) => `${meta?.index} ${meta?.digest}`));
 }
 
@@ -122,7 +123,10 @@ describe('a session', () => {
     const { token } = session;
     expect(await session.propose(3)).toBe(3);
     const again = (await node.session({ resume: token })).propose(3);
-    await expect(again).rejects.toMatchObject({ reason: 'result-dropped', message: /cannot read/ });
+    await expect(again).rejects.toMatchObject({
+      reason: 'result-dropped',
+      message: expect.stringMatching(/cannot read/),
+    });
   });
 
   it.each(['the default codec', 'a codec that passes bytes through'])(
@@ -309,6 +313,7 @@ describe('replicas with different session options', () => {
     await (session as Awaited<ReturnType<Node['session']>>).propose(7).catch(() => {});
     expect((await digests(remaining)).size).toBe(1);
     expect(new Set(remaining.map((node) => node.status().sessions)).size).toBe(1);
+    expect(successor.status().sessions).toBeGreaterThan(0);
   });
 });
 

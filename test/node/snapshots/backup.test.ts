@@ -169,7 +169,7 @@ describe('a backup', () => {
     const written = pipeline(Readable.from(node.backup()), createWriteStream(join(directory, 'backup')));
     await expect(written).rejects.toMatchObject({
       code: 'KONTIKI_BACKUP_FAILED',
-      message: /it failed with null/,
+      message: expect.stringMatching(/it failed with null/),
     });
   });
 

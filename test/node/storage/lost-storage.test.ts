@@ -1,6 +1,7 @@
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { createHash } from 'node:crypto';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, relative, sep } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Disk } from '../../../src/doors/disk.ts';
 import type { Observer, RaftNodeEvents } from '../../../src/index.ts';
@@ -63,6 +64,24 @@ async function damage(
 
 const lose = (id: string): Promise<void> => damage(id, damages['both copies of the hard state are missing']);
 
+/** Returns the SHA-256 of every file in a replica's directory, by relative path. */
+async function fileDigests(id: string): Promise<Record<string, string>> {
+  const digests: Record<string, string> = {};
+  for (const entry of await readdir(folderOf(id), { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    const name = relative(folderOf(id), path);
+    // Taking the directory lock rewrites the files in `lock`, which hold no data.
+    if (name.startsWith(`lock${sep}`)) continue;
+    digests[name] = entry.isFile()
+      ? createHash('sha256')
+          .update(await readFile(path))
+          .digest('hex')
+      : 'directory';
+  }
+  expect(Object.keys(digests)).toContainEqual(expect.stringMatching(/\.blocks$/));
+  return digests;
+}
+
 interface Started {
   readonly node: Node;
   readonly told: RaftNodeEvents['storage-put-aside'][0][];
@@ -87,7 +106,7 @@ function askedOften(asking: readonly Started[]): Promise<unknown> {
 }
 
 describe('a replica that lost its durable state', () => {
-  it.each(Object.entries(damages))('rejoins as a new server if %s', async (_what, files) => {
+  it.each(Object.entries(damages))('rejoins as a new server if %s', async (damageName, files) => {
     const { total, incarnations } = await stopped();
     await damage('n1', files);
     const started = await Promise.all(ids.map(start));
@@ -109,16 +128,16 @@ describe('a replica that lost its durable state', () => {
       ),
     ).toBe(total);
     const aside = join(folderOf('n1'), 'damaged-1');
-    expect(struck.told).toEqual([
-      { directory: aside, why: expect.stringMatching(/hard-state|hard state|identity|floor/) },
-    ]);
+    const cause = [/hard.state/, /identity/, /floor/].find((pattern) => pattern.test(damageName));
+    if (cause === undefined) throw new Error(`no expected cause for: ${damageName}`);
+    expect(struck.told).toEqual([{ directory: aside, why: expect.stringMatching(cause) }]);
     expect(await readdir(aside)).toEqual(expect.arrayContaining(['mark', 'shard-0']));
     expect(await readdir(join(aside, 'shard-0'))).not.toEqual([]);
     const others = started.slice(1).flatMap(({ told }) => told);
     expect(others).toEqual([]);
   });
 
-  it('reports its quarantine, and no leader is elected, if a majority loses its state at once', async () => {
+  it('reports its quarantine if a majority is affected at once, and the survivor reports that it has no quorum', async () => {
     const { incarnations } = await stopped();
     await Promise.all(['n1', 'n2'].map(lose));
     const started = await Promise.all(ids.map(start));
@@ -139,6 +158,14 @@ describe('a replica that lost its durable state', () => {
     await askedOften(started.slice(0, 2));
     for (const node of [n1, n2, n3]) expect(node.status()).toMatchObject({ state: 'running', leader: null });
     expect(n3.status().term).toBe(term);
+    const quarantineOf = (id: string) => ({
+      directory: join(folderOf(id), 'damaged-1'),
+      why: expect.stringMatching(/hard.state/),
+    });
+    expect(started.map((one) => one.told)).toEqual([[quarantineOf('n1')], [quarantineOf('n2')], []]);
+    const { quorum } = n3.status();
+    expect(quorum.reachable).toBe(false);
+    expect(quorum.missing.map(({ id }) => id).sort()).toEqual(['n1', 'n2']);
     for (const node of [n1, n2]) {
       expect(node.status().incarnation).not.toBe(incarnations.get(node.id));
       expect(node.status()).toMatchObject({ lastIndex: 0, commitIndex: 0 });
@@ -164,6 +191,11 @@ describe('a replica that lost its durable state', () => {
       await eventually(() => truth((again[0]?.node.status().bootstrap?.notEmpty.length ?? 0) > 0));
       for (const { node } of again) expect(node.status()).toMatchObject({ leader: null, lastIndex: 0 });
       expect(again.map(({ told }) => told.length)).toEqual([0, 1, 1]);
+      await askedOften(again);
+      for (const { node } of again) {
+        expect(node.status()).toMatchObject({ clusterId: null, leader: null, lastIndex: 0 });
+      }
+      expect(again[0]?.node.status().bootstrap?.notEmpty).toEqual(['n2', 'n3']);
     },
   );
 });
@@ -196,7 +228,10 @@ describe('a running replica', () => {
       ),
     );
     expect(node.status().incarnation).not.toBe(incarnation);
-    expect(await node.read('total')).toBeGreaterThan(0);
+    const total = await node.read('total');
+    // The second proposal may have been lost, if n2 was the leader.
+    expect([1, 2]).toContain(total);
+    for (const other of all.filter((one) => one !== n2)) expect(await other.read('total')).toBe(total);
   });
 });
 
@@ -226,7 +261,7 @@ describe('a replica that lost its durable state and has no peer to recover from'
     await leader.propose(1);
     await nodes.close();
     await lose('n1');
-    const before = await readdir(folderOf('n1'));
+    const before = await fileDigests('n1');
     for (let attempt = 0; attempt < 2; attempt += 1) {
       const opening = nodes.open({ id: 'n1', storage: storageOf('n1'), bootstrap });
       await expect(opening).rejects.toMatchObject({
@@ -234,18 +269,18 @@ describe('a replica that lost its durable state and has no peer to recover from'
         message: expect.stringContaining('only voter'),
       });
     }
-    expect(await readdir(folderOf('n1'))).toEqual(before);
+    expect(await fileDigests('n1')).toEqual(before);
   });
 
   it('is refused and left unchanged if its options name no member that could readmit it', async () => {
     await stopped();
     await lose('n2');
-    const before = await readdir(folderOf('n2'));
+    const before = await fileDigests('n2');
     const opening = nodes.open({ id: 'n2', storage: storageOf('n2') });
     await expect(opening).rejects.toMatchObject({
       reason: 'damaged',
       message: expect.stringContaining('list them in `join`'),
     });
-    expect(await readdir(folderOf('n2'))).toEqual(before);
+    expect(await fileDigests('n2')).toEqual(before);
   });
 });

@@ -65,7 +65,8 @@ it.each([
     await eventually(() => truth(newcomer.status().appliedIndex === next.status().appliedIndex));
     expect(newcomer.status().configuration.voters.map(({ id }) => id)).toEqual(['m1', 'm2', 'm3']);
     for (const node of fresh) expect(node.status().state).toBe('running');
-    // The recovered cluster has the old total plus the new command.
+    // A local read shows the data that the newcomer itself received.
+    expect(await newcomer.read('total', { consistency: 'local' })).toBe(total + 1);
     expect(await next.read('total')).toBe(total + 1);
   },
 );

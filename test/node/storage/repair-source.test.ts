@@ -120,6 +120,7 @@ describe('entries requested from RepairSource', () => {
   it('stay within the local byte limit even if the request allows more', async () => {
     const { ask } = sourceOver(log, 4 * oneBytes);
     const given = held(await ask(request(1, 99, { bytesMax: Number.MAX_SAFE_INTEGER })));
+    expect(given.at(-1)).toBe(99);
     expect(given.length).toBeLessThanOrEqual(4);
   });
 
