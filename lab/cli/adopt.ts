@@ -9,15 +9,15 @@ export interface AdoptArguments {
   readonly replace: boolean;
 }
 
-/** `kontiki adopt`: a restored or recovered group moves into a directory that holds others. */
+/** `kontiki adopt`: moves a restored or recovered group into a directory that holds other groups. */
 export function adoptCommand(written: AdoptArguments, machine: Machine): Promise<ExitCode> {
   const { made, into } = written;
   return offlineCommand('adopt', machine, async (signal) => {
     const { group, id, clusterId, hasReplaced } = await adoptGroup({ ...written, signal });
-    const replaced = hasReplaced ? ' What it held of the group before is removed.' : '';
+    const replaced = hasReplaced ? ' Its previous data for that group was removed.' : '';
     machine.print(
-      `${into} holds group ${group} of cluster ${clusterId} now, as member ${id}.${replaced} ${made} is gone.\n` +
-        `Do the same for the other members, then start the hosts and open the group: host.open('${group}', ...).\n`,
+      `${into} now holds group ${group} of cluster ${clusterId}, as member ${id}.${replaced} ${made} was removed.\n` +
+        `Repeat this for the other members, then start the hosts and open the group: host.open('${group}', ...).\n`,
     );
     return exitCode.ok;
   });

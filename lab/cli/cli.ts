@@ -3,12 +3,12 @@ import type { ExitCode } from './exit-code.ts';
 import type { Machine } from './machine.ts';
 import type { Runner } from './runner.ts';
 
-/** What a command is given when it registers itself. */
+/** The context that a command receives when it registers itself. */
 export interface Cli {
   readonly machine: Machine;
   readonly loadRunner: () => Promise<Runner>;
-  /** Adds a command; its name, options and help are the caller's to say. */
+  /** Adds a subcommand with this name. The caller then defines its options and help. */
   command(name: string): Command;
-  /** Says how the command ended. */
+  /** Sets the exit code of the program. */
   exitWith(code: ExitCode): void;
 }

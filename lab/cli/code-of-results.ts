@@ -2,7 +2,10 @@ import { hadNoTime } from '../report/had-no-time.ts';
 import type { RunResult } from '../report/run-result.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 
-/** What all of these runs came to. */
+/**
+ * Returns the exit code for a set of runs. It is `undecided` only if every run that did not pass was on a
+ * machine too busy to check time bounds.
+ */
 export function codeOf(results: readonly RunResult[]): ExitCode {
   const broken = results.filter(({ verdict }) => verdict !== 'passed');
   if (broken.length === 0) return exitCode.ok;

@@ -6,7 +6,7 @@ import { shippedScenarios } from './shipped-scenarios.ts';
 interface Completed {
   readonly name: string;
   readonly options: readonly string[];
-  /** What may follow besides files. */
+  /** Argument values to offer in addition to file names. */
   readonly words: readonly string[];
 }
 
@@ -16,11 +16,11 @@ const shells: Readonly<Record<string, (commands: readonly Completed[]) => string
   fish: fishScript,
 };
 
-/** `kontiki completion`: prints what a shell has to read to complete the commands of this program. */
+/** `kontiki completion`: prints the completion script for a shell. */
 export function completionCommand(shell: string, program: Command, machine: Machine): ExitCode {
   const script = shells[shell];
   if (script === undefined) {
-    machine.complain(`found the shell ${shell}, expected one of ${Object.keys(shells).join(', ')}\n`);
+    machine.complain(`found the unknown shell ${shell}, expected one of ${Object.keys(shells).join(', ')}\n`);
     return exitCode.badInput;
   }
   machine.print(script(program.commands.map(completedOf)));

@@ -18,19 +18,19 @@ timeline:
   - {at: 14s, for: 3s, crash: leader}
 `;
 
-const BEFORE = `Three replicas keep the same few values. Clients read and write them, 40 times a second, while the network
-and a process fail. Network, disks and time are simulated; the replicas run the library's own code.
+const BEFORE = `Three replicas store a few keys. Clients read and write them 40 times a second, while the network is
+partitioned and a process crashes. Network, disks and time are simulated; the replicas run the real library.
 
 `;
 
 const NEXT = `
 Next:
-  npx kontiki run partition-leader   one of the scenarios that come with Kontiki, with its verdict
-  npx kontiki list                   all of them
-  npx kontiki init counters          a small project of your own: three servers, and a test under faults
+  npx kontiki run partition-leader   run a built-in scenario and see its verdict
+  npx kontiki list                   list all built-in scenarios
+  npx kontiki init counters          create a small project: three servers and a fault-injection test
 `;
 
-/** `kontiki demo`: a partition and a crash, told as they happen. */
+/** `kontiki demo`: simulates a partition and a crash, and prints the events as they happen. */
 export async function demoCommand(machine: Machine): Promise<ExitCode> {
   const palette = style(machine.colour);
   const interrupt = new AbortController();
@@ -59,13 +59,13 @@ export async function demoCommand(machine: Machine): Promise<ExitCode> {
 function endingOf({ operations, longestUnavailableMs, checkers }: RunResult): string {
   return `
 ${formatCount(operations.acknowledged)} of ${formatCount(operations.attempted)} operations were acknowledged, and \
-none of them was lost. The longest wait without
-an answer was ${(longestUnavailableMs / 1000).toFixed(1)} s. ${checkers.length} checkers looked at every step, and \
-found nothing wrong.
+none of those was lost. The cluster was unavailable for
+at most ${(longestUnavailableMs / 1000).toFixed(1)} s at a time. ${checkers.length} checkers examined every step and \
+found no violation.
 `;
 }
 
-/** Tells who leads, who follows whom, and what fails. */
+/** Prints faults, restarts and changes of leader as they happen. */
 class Story {
   readonly #machine: Machine;
   readonly #style: Style;
@@ -82,16 +82,16 @@ class Story {
     if (seen.kind !== 'replica') return;
     const { observation } = seen;
     if (observation.kind === 'opened' && this.#down.delete(replica)) {
-      this.#tell(atMs, `${replica} is back, and reads its log from its disk`);
+      this.#tell(atMs, `${replica} restarts and reads its log from disk`);
     }
     if (observation.kind !== 'raft-event') return;
     const { event } = observation;
     if (event.kind === 'role-changed' && event.role === 'leader') {
       this.#leader = replica;
-      this.#tell(atMs, this.#style.good(`${replica} is elected leader, in term ${event.term}`));
+      this.#tell(atMs, this.#style.good(`${replica} is elected leader in term ${event.term}`));
     } else if (event.kind === 'role-changed' && this.#leader === replica) {
       this.#leader = null;
-      this.#tell(atMs, `${replica} leads no more: ${event.reason}`);
+      this.#tell(atMs, `${replica} steps down: ${event.reason}`);
     } else if (event.kind === 'leader-changed' && event.leader !== null && event.leader !== replica) {
       this.#tell(atMs, `${replica} follows ${event.leader}`);
     }
@@ -100,7 +100,7 @@ class Story {
   tellFault({ atMs, healedAtMs, what }: Injection): void {
     const [kind = ''] = what.split(':');
     if (healedAtMs === null) this.#tell(atMs, this.#style.bad(what));
-    else if (kind === 'partition') this.#tell(healedAtMs, 'the partition is over');
+    else if (kind === 'partition') this.#tell(healedAtMs, 'the partition heals');
   }
 
   #tell(atMs: number, what: string): void {

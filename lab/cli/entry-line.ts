@@ -7,16 +7,16 @@ import { formatCount, formatCounted } from '../report/quantities.ts';
 
 const TEXT_SHOWN = 200;
 const HEX_BYTES_SHOWN = 64;
-/** A longer command is not unpacked for the sake of its beginning. */
+/** Longer commands are shown as hex: decoding one only to print its beginning is not worth the cost. */
 const DECODE_BYTES_MAX = 64 * 1024;
 
 const codec = msgpackCodec();
 
-/** One entry on one line, or what stands in the place of some. */
+/** Formats a log entry, or a range of missing entries, as one line. */
 export function formatFoundEntry(found: FoundEntry): string {
   if (found.kind === 'missing') {
     const { from, to } = found.range;
-    return `${from === to ? from : `${from} to ${to}`}  not here: ${found.why}`;
+    return `${from === to ? from : `${from} to ${to}`}  not available: ${found.why}`;
   }
   const { entry, block } = found;
   const size = formatCounted(encodeEntryPayload(entry).length, 'byte');
@@ -43,7 +43,10 @@ function formatSession(payload: Uint8Array): string {
   return `command ${record.sequence} of session ${record.id.index}: ${formatCommand(record.command)}`;
 }
 
-/** What the default codec packed; or JSON text, as other codecs like to write; or else the bytes. */
+/**
+ * Formats a command for display. Tries the default MessagePack codec, then JSON text (common with custom
+ * codecs), and falls back to hex.
+ */
 export function formatCommand(bytes: Uint8Array): string {
   if (bytes.length > DECODE_BYTES_MAX) return formatHex(bytes);
   return unpacked(bytes) ?? jsonText(bytes) ?? formatHex(bytes);
@@ -52,7 +55,7 @@ export function formatCommand(bytes: Uint8Array): string {
 function unpacked(bytes: Uint8Array): string | null {
   try {
     const value = codec.decode(bytes);
-    // Many bytes can be unpacked somehow: only what packs to the same again was packed.
+    // Many byte strings happen to decode. Accept the value only if it encodes back to the same bytes.
     return isPlain(value) && Buffer.compare(codec.encode(value), bytes) === 0
       ? cut(JSON.stringify(value))
       : null;
@@ -70,7 +73,7 @@ function jsonText(bytes: Uint8Array): string | null {
   }
 }
 
-/** JSON says all of it. */
+/** Whether JSON can represent the value without loss. */
 function isPlain(value: unknown): boolean {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return true;
   if (typeof value === 'number') return Number.isFinite(value);
@@ -82,7 +85,7 @@ function isPlain(value: unknown): boolean {
 function formatHex(bytes: Uint8Array): string {
   const hex = Buffer.from(bytes.subarray(0, HEX_BYTES_SHOWN)).toString('hex');
   const left = bytes.length - HEX_BYTES_SHOWN;
-  return left > 0 ? `0x${hex}... and ${formatCount(left)} bytes more` : `0x${hex}`;
+  return left > 0 ? `0x${hex}... and ${formatCount(left)} more bytes` : `0x${hex}`;
 }
 
 function cut(text: string): string {

@@ -1,22 +1,27 @@
-/** What the exit code of `kontiki` says. */
+/** The exit codes of `kontiki`. */
 export const exitCode = {
-  /** Everything held. */
+  /** The command succeeded, and all checks passed. */
   ok: 0,
-  /** A checker found a violation, or a run showed nothing. */
+  /** A checker found a violation, or a run was inconclusive. */
   violation: 1,
   /** `verify` found damage. */
   damaged: 1,
-  /** Wrong options, or files that cannot be used as they are. Nothing was done. */
+  /** The options or input files are invalid. Nothing was done. */
   badInput: 2,
   /** The lab itself failed, so there is no verdict. */
   labFailed: 3,
-  /** The machine failed a command that works on directories, a disk for example. Nothing was made. */
+  /**
+   * A command that works on data directories hit a system error, such as a disk failure. Nothing was created.
+   */
   machineFailed: 3,
-  /** `recover` gave its account, and changed nothing. */
+  /** `recover` printed its report but was not confirmed, so it changed nothing. */
   notConfirmed: 4,
-  /** On real processes: the machine had no time for them, so bounds of time say nothing. What was judged held. */
+  /**
+   * A run on real processes was starved of CPU time, so its time bounds could not be checked. All other
+   * checks passed.
+   */
   undecided: 4,
-  /** Ctrl-C. */
+  /** The command was interrupted with Ctrl-C. */
   interrupted: 130,
 } as const;
 

@@ -12,7 +12,7 @@ import type { Machine } from './machine.ts';
 
 const TELL_MS = 100;
 
-/** `kontiki fuzz --machine`: the same as a test with `underFaults`, for as long as one likes. */
+/** `kontiki fuzz --machine`: runs `underFaults` on the user's state machine for the requested time. */
 export async function fuzzMachineCommand(
   written: FuzzArguments & { readonly machine: string },
   machine: Machine,
@@ -25,24 +25,26 @@ export async function fuzzMachineCommand(
     ...(['jobs', 'shard'] as const)
       .filter((option) => written[option] !== undefined)
       .map(
-        (option) => `--${option}: not with --machine, which is tried in one thread; give each its own --seed`,
+        (option) =>
+          `--${option}: cannot be combined with --machine, which runs in one thread; start several processes with different --seed values instead`,
       ),
   ];
   if (!read.ok || typeof options === 'string' || mistakes.length > 0) {
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. \`kontiki fuzz --help\` shows how.\n`);
+    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`);
     return exitCode.badInput;
   }
   const { timeMs, runs } = read.request;
   const seed = written.seed === undefined ? (options.seed ?? read.request.seed) : read.request.seed;
-  machine.complain(`trying the state machine of ${written.machine}, seed ${seed}\n`);
+  machine.complain(`fuzzing the state machine in ${written.machine}, seed ${seed}\n`);
   const live = new LiveLine(machine);
   const beganAt = machine.now();
   let started = 0;
-  // Told all along, not at Ctrl-C: whoever listens for that keeps it from ending an endless loop of the state machine.
+  // Progress is printed periodically instead of on Ctrl-C. With a signal handler installed, Ctrl-C could not
+  // kill a state machine that is stuck in an endless loop.
   const telling = setInterval(() => {
     live.update(
       () =>
-        `tried for ${formatWall(machine.now() - beganAt)} so far, started anew ${formatCount(started)} times`,
+        `fuzzing for ${formatWall(machine.now() - beganAt)} so far, ${formatCount(started)} state machine instances created`,
     );
   }, TELL_MS);
   try {
@@ -60,7 +62,7 @@ export async function fuzzMachineCommand(
       live.clear();
     });
     machine.print(
-      `it holds: ${formatCount(sequences)} sequences of commands alone, ${formatCount(clusters)} clusters with ` +
+      `passed: ${formatCount(sequences)} command sequences without a cluster, and ${formatCount(clusters)} clusters with ` +
         `${formatCount(commands)} commands and ${formatCount(faults)} faults\n`,
     );
     return exitCode.ok;
@@ -75,15 +77,15 @@ export async function fuzzMachineCommand(
   }
 }
 
-/** The options, or what is wrong with the file. */
+/** Imports the `underFaults` options from a module. Returns an error message if the module cannot be used. */
 async function load(file: string): Promise<UnderFaultsOptions<AnyStateMachine> | string> {
   const expected =
-    'expected a module whose default export is { stateMachine, commands, ... }, as `underFaults` takes it';
+    'expected a module whose default export is { stateMachine, commands, ... }, the options of `underFaults`';
   try {
     const { default: options } = await import(pathToFileURL(resolve(file)).href);
     const isOptions = typeof options?.stateMachine === 'function' && typeof options.commands === 'object';
     return isOptions ? options : `--machine ${file}: ${expected}`;
   } catch (error) {
-    return `--machine ${file}: it cannot be loaded (${error instanceof Error ? error.message : String(error)}); ${expected}`;
+    return `--machine ${file}: cannot be loaded (${error instanceof Error ? error.message : String(error)}); ${expected}`;
   }
 }

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { parseDuration } from '../scenario/durations.ts';
 
-/** What was written after `kontiki fuzz`, unchecked. */
+/** The command-line arguments of `kontiki fuzz`, before validation. */
 export interface FuzzArguments {
   readonly time: string;
   readonly seed: string | undefined;
@@ -17,14 +17,14 @@ export interface FuzzRequest {
   readonly timeMs: number;
   readonly seed: number;
   readonly jobs: number;
-  /** null: as many as fit in the time. */
+  /** The maximum number of runs, or null to run until the time is up. */
   readonly runs: number | null;
   readonly shard: { readonly part: number; readonly of: number };
 }
 
 const SEED_MAX = 2 ** 32 - 1;
 
-/** All mistakes at once, a line each. */
+/** Validates the arguments, and returns either the request or all problems, one line each. */
 export function readFuzzRequest(
   written: FuzzArguments,
   seedByChance: number,
@@ -35,12 +35,13 @@ export function readFuzzRequest(
   const whole = (option: string, text: string, from: number, to: number): number => {
     const value = /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;
     if (value >= from && value <= to) return value;
-    mistakes.push(`${option}: found ${JSON.stringify(text)}, expected a whole number from ${from} to ${to}`);
+    mistakes.push(`${option}: found ${JSON.stringify(text)}, expected an integer from ${from} to ${to}`);
     return from;
   };
   const time = parseDuration(written.time);
   if (!time.ok) mistakes.push(`--time: found ${JSON.stringify(written.time)}, expected ${time.expected}`);
-  else if (time.value === 0) mistakes.push('--time: found nothing at all, expected some time, such as 60s');
+  else if (time.value === 0)
+    mistakes.push('--time: found a duration of zero, expected a positive duration such as 60s');
   const seed = whole('--seed', written.seed ?? String(seedByChance), 0, SEED_MAX);
   const jobs = whole(
     '--jobs',
@@ -51,7 +52,7 @@ export function readFuzzRequest(
   const runs = written.runs === undefined ? null : whole('--runs', written.runs, 1, 1_000_000_000);
   const shard = shardOf(written.shard ?? '1/1');
   if (shard === null) {
-    mistakes.push(`--shard: found ${JSON.stringify(written.shard)}, expected which of how many, such as 1/4`);
+    mistakes.push(`--shard: found ${JSON.stringify(written.shard)}, expected <part>/<total>, such as 1/4`);
   }
   if (mistakes.length > 0 || !time.ok || shard === null) return { ok: false, mistakes };
   return { ok: true, request: { timeMs: time.value, seed, jobs, runs, shard } };

@@ -14,16 +14,20 @@ import { LiveLine } from './live-line.ts';
 import { FileRefused, type Machine } from './machine.ts';
 import { packageFolder } from './package.ts';
 
-/** Of the time that was asked for, each kind of violation may take so much more to be made small. */
+/**
+ * The extra time for shrinking, as a fraction of `--time`. It is divided among the kinds of violation found.
+ */
 const SHRINK_SHARE = 0.5;
 const SHRINK_LEAST_MS = 10_000;
 const REPEATED_SEEDS = 20;
 
-/** `kontiki fuzz`: scenarios by chance until the time is over; what was found is made small and written down. */
+/** `kontiki fuzz`: runs random scenarios until the time is up, then shrinks and saves the failing ones. */
 export async function fuzzCommand(written: FuzzArguments, machine: Machine): Promise<ExitCode> {
   const read = readFuzzRequest(written, Math.floor(machine.now() * 1000) % 1_000_000);
   if (!read.ok) {
-    machine.complain(`${read.mistakes.join('\n')}\nNothing was run. \`kontiki fuzz --help\` shows how.\n`);
+    machine.complain(
+      `${read.mistakes.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`,
+    );
     return exitCode.badInput;
   }
   const { request } = read;
@@ -54,14 +58,14 @@ async function search(
 ): Promise<Progress> {
   const live = new LiveLine(machine);
   const part = shard.of === 1 ? '' : `, part ${shard.part} of ${shard.of}`;
-  live.begin(`trying scenarios by chance for ${formatMoment(timeMs)}, seed ${seed}${part}`);
+  live.begin(`fuzzing random scenarios for ${formatMoment(timeMs)}, seed ${seed}${part}`);
   const beganAt = machine.now();
   const so = await runCampaign({
     crew: {
       close: () => crew.close(),
       tryAll: (requests) => crew.tryAll(requests, () => signal.aborted),
     },
-    // Parts of one campaign have nothing in common.
+    // Each shard of a campaign gets a different seed.
     seed: seed * shard.of + shard.part - 1,
     guided,
     ...(runs === null ? {} : { runsMax: runs }),
@@ -71,7 +75,9 @@ async function search(
   live.clear();
   const again = `--seed ${seed}${guided ? '' : ' --no-guided'}${shard.of === 1 ? '' : ` --shard ${shard.part}/${shard.of}`} --runs ${so.runs}`;
   machine.print(`${describe(so, machine.now() - beganAt)}\n`);
-  machine.print(`again on any number of cores: kontiki fuzz ${again} --time 1440m (${jobs} jobs here)\n`);
+  machine.print(
+    `to repeat on any number of cores: kontiki fuzz ${again} --time 1440m (this run used --jobs ${jobs})\n`,
+  );
   return so;
 }
 
@@ -81,8 +87,8 @@ function describe({ runs, virtualMs, pictures, struck, found }: Progress, wallMs
     .map(([kind, times]) => `${formatCount(times)} ${kind}`);
   const aMinute = Math.round(pictures / Math.max(wallMs / 60_000, 1 / 60));
   return (
-    `${formatCount(runs)} runs, ${formatMoment(virtualMs)} of virtual time, ${formatCount(pictures)} pictures ` +
-    `(${formatCount(aMinute)} a minute), ${found.size} kinds of violation; struck: ${kinds.join(', ') || 'nothing'}`
+    `${formatCount(runs)} runs, ${formatMoment(virtualMs)} of virtual time, ${formatCount(pictures)} coverage signatures ` +
+    `(${formatCount(aMinute)} per minute), ${found.size} kinds of violation; faults injected: ${kinds.join(', ') || 'none'}`
   );
 }
 
@@ -97,10 +103,10 @@ async function writeFound(
   for (const one of found.values()) {
     const { checker, sentence } = one.violation;
     machine.print(
-      `\nVIOLATION ${checker}, first after ${formatCount(one.afterRuns)} runs, ${one.times} times in all\n`,
+      `\nVIOLATION ${checker}, first seen after ${formatCount(one.afterRuns)} runs, ${one.times} times in total\n`,
     );
     machine.print(`  ${sentence.split('\n')[0]}\n`);
-    live.begin('making its scenario small; Ctrl-C writes it as it is');
+    live.begin('shrinking the scenario; press Ctrl-C to save it as it is');
     const until = machine.now() + eachMs;
     const smallest = await shrink(crew, one, () => !signal.aborted && machine.now() < until);
     const failed = signal.aborted ? null : await countFailures(crew, smallest);
@@ -108,7 +114,7 @@ async function writeFound(
     const { candidate, runs } = smallest;
     const name = freeName(folder, `${checker}-${candidate.seed}`);
     const file = join(folder, `${name}.yaml`);
-    const shrunk = `${candidate.document.timeline.length} faults are left after ${formatCount(runs)} runs`;
+    const shrunk = `shrunk to ${candidate.document.timeline.length} faults in ${formatCount(runs)} runs`;
     try {
       mkdirSync(folder, { recursive: true });
       const schema = relative(folder, join(packageFolder, 'schema', 'scenario.schema.json'));
@@ -121,7 +127,10 @@ async function writeFound(
   }
 }
 
-/** What somebody found before, and may have written on, stays. */
+/**
+ * Returns a scenario name that is not yet used in the folder, so that earlier findings, which the user may
+ * have edited, are not overwritten.
+ */
 function freeName(folder: string, wanted: string): string {
   let name = wanted;
   for (let count = 2; existsSync(join(folder, `${name}.yaml`)); count += 1) name = `${wanted}-${count}`;
@@ -130,7 +139,7 @@ function freeName(folder: string, wanted: string): string {
 
 async function countFailures(crew: Crew, { candidate }: Shrunk): Promise<{ failed: number; seeds: number }> {
   const scenario = readDocument(candidate.document);
-  if (scenario === null) throw new Error('a scenario that was run is none');
+  if (scenario === null) throw new Error('the shrunk scenario is invalid, although it has already been run');
   const seeds = Array.from({ length: REPEATED_SEEDS }, (_, at) => at + 1);
   const outcomes = await crew.tryAll(seeds.map((seed) => ({ scenario, seed })));
   return { failed: outcomes.filter(({ violation }) => violation !== null).length, seeds: seeds.length };

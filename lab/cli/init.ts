@@ -9,14 +9,14 @@ import { packageFolder } from './package.ts';
 
 const template = join(packageFolder, 'examples', 'counters');
 
-/** `kontiki init`: a small project that runs, in this folder or another. Nothing that is there is changed. */
+/** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
 export function initCommand(directory: string, machine: Machine): ExitCode {
   const folder = resolve(directory);
   const programs = readdirSync(template).filter((file) => file.endsWith('.mjs'));
   const taken = programs.filter((file) => existsSync(join(folder, file)));
   if (taken.length > 0) {
     machine.complain(
-      `${directory} has ${taken.join(', ')} already. Nothing was written; name another folder.\n`,
+      `${directory} already contains ${taken.join(', ')}. Nothing was written; choose another directory.\n`,
     );
     return exitCode.badInput;
   }
@@ -28,13 +28,16 @@ export function initCommand(directory: string, machine: Machine): ExitCode {
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder));
     machine.print(accountOf([...programs, ...others], folder));
   } catch (error) {
-    machine.complain(`${directory} cannot be written: ${error instanceof Error ? error.message : error}\n`);
+    machine.complain(`cannot write to ${directory}: ${error instanceof Error ? error.message : error}\n`);
     return exitCode.badInput;
   }
   return exitCode.ok;
 }
 
-/** Two projects on one machine have the same ports: by its own name neither takes the other's servers for its own. */
+/**
+ * Names the project's Raft group after its folder. Two projects on one machine use the same ports, and
+ * distinct group names keep each from mistaking the other's servers for its own.
+ */
 function nameGroup(folder: string): void {
   const server = join(folder, 'server.mjs');
   const name = basename(folder)
@@ -44,7 +47,12 @@ function nameGroup(folder: string): void {
   writeFileSync(server, readFileSync(server, 'utf8').replace("group: 'counters'", `group: '${name}'`));
 }
 
-/** With all that `npm install` needs in a copy of the project. @returns the files written. */
+/**
+ * Writes `package.json`, and copies Kontiki's tarball if it was installed from one, so that `npm install`
+ * also works in a copy of the project.
+ *
+ * @returns The names of the files written.
+ */
 function writeManifest(folder: string): string[] {
   const { specifier, tarball } = ownSpecifier(folder);
   const manifest = {
@@ -65,7 +73,10 @@ function writeUnlessThere(folder: string, file: string, text: string): string[] 
   return [file];
 }
 
-/** Whether programs in this folder can import the library: it is installed there, or in a folder above. */
+/**
+ * Whether programs in this folder can import the library, because it is installed there or in a parent
+ * folder.
+ */
 function findsKontiki(folder: string): boolean {
   try {
     createRequire(join(folder, 'package.json')).resolve('kontiki');
@@ -82,11 +93,11 @@ function accountOf(written: readonly string[], folder: string): string {
     ...(here === '' ? [] : [`cd ${quote(here.startsWith('-') ? `./${here}` : here)}`]),
     ...(isInstalled || !written.includes('package.json') ? [] : ['npm install --ignore-scripts']),
     'node --test          # random commands, crashes and partitions, for four seconds',
-    'node cluster.mjs     # three servers on this machine',
+    'node cluster.mjs     # start three servers on this machine',
   ];
   const missing =
     isInstalled || written.includes('package.json')
       ? ''
-      : 'Programs in this folder cannot import kontiki yet: install it there first.\n';
+      : 'Programs in this directory cannot import kontiki yet: install it there first.\n';
   return `Wrote ${written.join(', ')}.\n${missing}\nNext:\n${steps.map((step) => `  ${step}\n`).join('')}`;
 }

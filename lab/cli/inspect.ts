@@ -19,7 +19,10 @@ export interface InspectArguments {
   readonly group?: string;
 }
 
-/** `kontiki inspect`: what is in directories of stopped replicas, or entries of their logs. */
+/**
+ * `kontiki inspect`: prints a summary of the data directories of stopped replicas, or entries from their
+ * logs.
+ */
 export async function inspectCommand(written: InspectArguments, machine: Machine): Promise<ExitCode> {
   const { directories, entries, group } = written;
   if (entries === undefined) {
@@ -43,7 +46,7 @@ export async function inspectCommand(written: InspectArguments, machine: Machine
   });
 }
 
-/** Prints them as they are read: they may be many. */
+/** Prints each entry as soon as it is read, because the range may be large. */
 async function printEntries(
   found: StoppedDirectory | NamelessDirectory,
   { range, group, machine }: { range: EntryRange; group: string | undefined; machine: Machine },
@@ -61,11 +64,15 @@ function onlyGroup(directory: string, groups: readonly string[]): string {
   const [first, ...others] = groups;
   if (first !== undefined && others.length === 0) return first;
   const which =
-    first === undefined ? 'no group yet' : `the groups ${groups.join(', ')}: name one with --group`;
+    first === undefined ? 'no groups yet' : `the groups ${groups.join(', ')}: choose one with --group`;
   throw new InspectionRefused('not-a-storage', `${directory} holds ${which}`);
 }
 
-/** Every log that it has or had. @throws InspectionRefused when there is none. */
+/**
+ * Narrows an inspection to the current and former logs of one group.
+ *
+ * @throws InspectionRefused if the directory has no log of that group.
+ */
 function onlyOf(group: string, inspection: Inspection): Inspection {
   const groups = inspection.groups.filter(({ group: log, record }) => (record?.group ?? log) === group);
   const logs = groups.map((one) => one.group);
@@ -74,22 +81,22 @@ function onlyOf(group: string, inspection: Inspection): Inspection {
     return { ...inspection, groups, findings };
   }
   const held = [...new Set(inspection.groups.map((one) => one.record?.group ?? one.group))].sort();
-  const which = held.length === 0 ? 'no group yet' : `the groups ${held.join(', ')}`;
+  const which = held.length === 0 ? 'no groups yet' : `the groups ${held.join(', ')}`;
   throw new InspectionRefused(
     'not-a-storage',
-    `${inspection.directory} holds no group ${group}, but ${which}`,
+    `${inspection.directory} does not hold group ${group}; it holds ${which}`,
   );
 }
 
-/** Text says what is wrong. */
+/** Parses the value of `--entries`. Returns an error message if it is invalid. */
 function readRange(text: string): EntryRange | string {
   const [, from, to] = /^(\d{1,15})\.\.(\d{1,15})$/.exec(text) ?? [];
   const range = { from: Number(from), to: Number(to) };
   if (range.from >= 1 && range.from <= range.to) return range;
-  return `--entries: found ${JSON.stringify(text)}, expected <from>..<to> with 1 or more as <from>, such as 100..120`;
+  return `--entries: found ${JSON.stringify(text)}, expected <from>..<to> with 1 <= from <= to, such as 100..120`;
 }
 
 function refuse(machine: Machine, mistake: string): ExitCode {
-  machine.complain(`${mistake}\nNothing was read. \`kontiki inspect --help\` shows how.\n`);
+  machine.complain(`${mistake}\nNothing was read. See \`kontiki inspect --help\` for usage.\n`);
   return exitCode.badInput;
 }

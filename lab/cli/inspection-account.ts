@@ -6,22 +6,22 @@ import type { GroupInspection, Inspection } from '../../src/storage/offline/insp
 import type { SnapshotAccount } from '../../src/storage/offline/snapshot-account.ts';
 import { formatCount, formatCounted } from '../report/quantities.ts';
 
-/** Of more terms only the last are told. */
+/** The number of most recent terms listed for a log. Earlier terms are only counted. */
 const RUNS_SHOWN = 8;
 
-/** What is in a directory, and what is wrong with it. */
+/** Formats the contents of a data directory and any damage in it, for `kontiki inspect`. */
 export function formatInspection(inspection: Inspection): string {
   const { directory, findings, groups } = inspection;
   const lines = [
     formatIdentity(inspection),
-    ...(groups.length === 0 && inspection.identity !== null ? ['no group yet'] : []),
+    ...(groups.length === 0 && inspection.identity !== null ? ['no groups yet'] : []),
     ...groups.flatMap(formatLogOf),
     ...findings.map(formatFinding),
   ];
   return `${directory}\n${lines.map((line) => `  ${line}\n`).join('')}`;
 }
 
-/** What a full check found. */
+/** Formats the result of a full check of a data directory, for `kontiki verify`. */
 export function formatVerification({ directory, groups, findings }: Inspection): string {
   const damage = findings.filter(({ kind }) => kind === 'damage').length;
   const sum = (of: (group: GroupInspection) => number): number =>
@@ -30,11 +30,11 @@ export function formatVerification({ directory, groups, findings }: Inspection):
     formatCounted(groups.filter(isUsedByGroup).length, 'group'),
     formatCounted(
       sum(({ blocks }) => blocks.count),
-      'whole block',
+      'intact block',
     ),
     formatCounted(
       sum(({ snapshots }) => snapshots.filter((one) => one.damage === null).length),
-      'whole snapshot',
+      'intact snapshot',
     ),
   ].join(', ');
   const verdict = damage === 0 ? 'clean' : `DAMAGED, ${formatCounted(damage, 'finding')}`;
@@ -42,10 +42,10 @@ export function formatVerification({ directory, groups, findings }: Inspection):
 }
 
 function formatIdentity({ identity, groups }: Inspection): string {
-  if (identity === null) return 'of an unknown replica';
+  if (identity === null) return 'unknown replica';
   const { id, incarnation, boot, clusterId, format, backend, shards } = identity;
   const isHosts = groups.some(({ record }) => record !== null);
-  const none = isHosts ? 'each group of a cluster of its own' : 'of no cluster yet';
+  const none = isHosts ? 'one cluster per group' : 'no cluster yet';
   const cluster = clusterId === null ? none : `cluster ${clusterId}`;
   return (
     `replica ${id}, incarnation ${incarnation}, boot ${boot}, ${cluster}; ` +
@@ -57,20 +57,22 @@ function isUsedByGroup({ group, record }: GroupInspection): boolean {
   return group !== REGISTRY && (record === null || record.use === 'live');
 }
 
-/** A log of a directory that a `RaftHost` had, and what it is to its group. */
+/**
+ * Formats one log of a directory. In the directory of a `RaftHost`, a log may be the group registry, a
+ * group's live log, a quarantined log, or the leftover of a removed group.
+ */
 function formatLogOf(inspected: GroupInspection): string[] {
   const { group: log, shard, record, verdict } = inspected;
   const at = `log ${log} (shard ${shard})`;
-  if (log === REGISTRY) return [`${at}, in which the host notes its groups: ${verdict}`];
+  if (log === REGISTRY) return [`${at}, the host's registry of groups: ${verdict}`];
   if (record === null) return formatGroup(inspected, `group ${log}`);
   const { group, use, incarnation, clusterId } = record;
-  if (use === 'gone' || use === 'cleared')
-    return [`${at}: what is left of group ${group}, which was removed`];
+  if (use === 'gone' || use === 'cleared') return [`${at}: leftover of the removed group ${group}`];
   if (use === 'aside') {
-    return formatGroup(inspected, `log ${log}, put aside: group ${group} began anew without it`);
+    return formatGroup(inspected, `log ${log}, quarantined: group ${group} restarted with an empty log`);
   }
   const who = [
-    clusterId === null ? 'of no cluster yet' : `cluster ${clusterId}`,
+    clusterId === null ? 'no cluster yet' : `cluster ${clusterId}`,
     ...(incarnation === null ? [] : [`incarnation ${incarnation}`]),
   ].join(', ');
   return formatGroup(inspected, log === group ? `group ${group}` : `group ${group}, in log ${log}`, [who]);
@@ -81,10 +83,10 @@ function formatGroup(inspected: GroupInspection, name: string, about: readonly s
   const lines = [
     ...about,
     hardState === null
-      ? 'term and vote are not known'
+      ? 'term and vote unknown'
       : `term ${hardState.term}, ${hardState.votedFor === null ? 'no vote' : `voted for ${hardState.votedFor.id}`}`,
     ...formatMissing(hardState?.missing),
-    ...(floor === null ? [] : [`floor after entry ${floor.index} (term ${floor.term})`]),
+    ...(floor === null ? [] : [`compacted up to entry ${floor.index} (term ${floor.term})`]),
     formatLog(inspected),
     formatBlocks(blocks),
     ...snapshots.map(formatSnapshot),
@@ -94,18 +96,18 @@ function formatGroup(inspected: GroupInspection, name: string, about: readonly s
 
 function formatMissing(missing: HardState['missing']): string[] {
   if (missing === undefined) return [];
-  const upTo = missing.index === null ? 'its end is not known' : `up to entry ${missing.index}`;
+  const upTo = missing.index === null ? 'last index unknown' : `up to entry ${missing.index}`;
   return [
-    `lost entries that may have been acknowledged (${upTo}, term ${missing.term}): it campaigns only once it has them again`,
+    `lost entries that may have been acknowledged (${upTo}, term ${missing.term}): the replica will not campaign until it has them again`,
   ];
 }
 
 function formatLog({ log }: GroupInspection): string {
-  if (log === null) return 'log not whole';
+  if (log === null) return 'log incomplete';
   if (log.to < log.from) return 'log empty';
   const shown = log.runs.slice(-RUNS_SHOWN).map(({ term, firstIndex }) => `${term} from ${firstIndex}`);
   const left = log.runs.length - shown.length;
-  const before = left === 0 ? '' : `${formatCounted(left, 'earlier run')}, `;
+  const before = left === 0 ? '' : `${formatCounted(left, 'earlier term')}, `;
   return `log from ${log.from} to ${log.to}; terms: ${before}${shown.join(', ')}`;
 }
 
@@ -120,8 +122,8 @@ function formatBlocks({ count, entries, bytes, codecs }: BlockAccount): string {
 }
 
 function formatSnapshot({ index, term, size, damage }: SnapshotAccount): string {
-  const bytes = size === null ? 'of unknown size' : formatCounted(size, 'byte');
-  return `snapshot of entry ${index} (term ${term}), ${bytes}, ${damage === null ? 'whole' : 'DAMAGED'}`;
+  const bytes = size === null ? 'size unknown' : formatCounted(size, 'byte');
+  return `snapshot at entry ${index} (term ${term}), ${bytes}, ${damage === null ? 'intact' : 'DAMAGED'}`;
 }
 
 function formatFinding({ kind, shard, group, what }: Finding): string {

@@ -4,7 +4,7 @@ import { exitCode } from './exit-code.ts';
 import { nodeMachine } from './node-machine.ts';
 import { runProgram } from './program.ts';
 
-// `kontiki ... | head`: whoever read has gone, and with it the reason to go on.
+// Exit when the reader of the output has gone, as in `kontiki ... | head`.
 const BROKEN_PIPE_EXIT_CODE = 141;
 for (const output of [process.stdout, process.stderr]) {
   output.on('error', (error: NodeJS.ErrnoException) => {
@@ -19,9 +19,9 @@ try {
     return runScenario;
   });
 } catch (error) {
-  // Left to Node this would end with 1, which says that a scenario was violated.
+  // Node would exit with code 1 on an uncaught error, but 1 means that a scenario was violated.
   console.error(error);
   process.exitCode = exitCode.labFailed;
 }
-// An interrupted run may still be on the event loop.
+// An interrupted run may still have work on the event loop, which would keep the process alive.
 if (process.exitCode === exitCode.interrupted) process.exit();

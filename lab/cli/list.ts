@@ -3,7 +3,7 @@ import { type ExitCode, exitCode } from './exit-code.ts';
 import type { Machine } from './machine.ts';
 import { shippedScenarioFile, shippedScenarios } from './shipped-scenarios.ts';
 
-/** `kontiki list`: a line for each scenario that comes with the package. */
+/** `kontiki list`: prints the name and description of each built-in scenario. */
 export function listCommand(machine: Machine): ExitCode {
   const names = shippedScenarios();
   const width = Math.max(...names.map((name) => name.length));

@@ -1,11 +1,11 @@
 import type { Machine } from './machine.ts';
 
-/** How often the line is drawn anew on a terminal, and how often said where there is none. */
+/** The minimum time between progress updates: `REDRAW_MS` on a terminal, `REPEAT_MS` otherwise. */
 const REDRAW_MS = 100;
 const REPEAT_MS = 10_000;
 
 /**
- * One line that tells what is going on: redrawn in place on a terminal, printed now and then elsewhere.
+ * A one-line progress indicator. On a terminal it is redrawn in place; otherwise it is printed periodically.
  * Clear it before printing anything else.
  */
 export class LiveLine {
@@ -18,13 +18,16 @@ export class LiveLine {
     this.#lastMs = machine.now();
   }
 
-  /** A new piece of work begins; said at once. */
+  /** Shows the text immediately, to announce a new task. */
   begin(text: string): void {
     this.#lastMs = this.#machine.now();
     this.#show(text);
   }
 
-  /** `text` is asked for only when it is due, since progress comes far more often. */
+  /**
+   * Shows the text if an update is due. `text` is called only then, because progress is reported far more
+   * often than it is shown.
+   */
   update(text: () => string): void {
     const now = this.#machine.now();
     if (now - this.#lastMs < (this.#machine.liveColumns === null ? REPEAT_MS : REDRAW_MS)) return;
@@ -43,7 +46,7 @@ export class LiveLine {
       this.#machine.complain(`${text}\n`);
       return;
     }
-    // A line as long as the terminal is wide would wrap, and could not be drawn over.
+    // A line as wide as the terminal would wrap, and could then not be overwritten.
     this.#machine.complain(`\r\x1b[K${text.slice(0, columns - 1)}`);
     this.#drawn = true;
   }

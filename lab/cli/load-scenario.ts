@@ -5,8 +5,8 @@ import { FileRefused, type Machine } from './machine.ts';
 import { shippedScenarioFile, shippedScenarioHint, shippedScenarios } from './shipped-scenarios.ts';
 
 /**
- * The scenario that somebody named: a file, or else one that comes with the package, by its name.
- * Returns null, and adds to the mistakes what is wrong, if there is none.
+ * Loads a scenario from a file or, if there is no such file, the built-in scenario with that name. On
+ * failure, appends the error messages to `problems` and returns null.
  */
 export function loadScenario(word: string, machine: Machine, mistakes: string[]): Scenario | null {
   try {

@@ -1,45 +1,55 @@
 /**
- * The door between a command and the machine it runs on, so that commands can be tested without one.
+ * A command's access to its process: output, files, time and signals. Tests substitute their own
+ * implementation.
  */
 export interface Machine {
-  /** What a user of the command wants to keep: verdicts, schemas. */
+  /** Writes to stdout. Use it for output that the user may want to keep, such as verdicts and schemas. */
   print(text: string): void;
-  /** Everything else: progress, complaints. */
+  /** Writes to stderr. Use it for progress and error messages. */
   complain(text: string): void;
-  /** Columns of the terminal on which a live line may be drawn over and over; null when there is none. */
+  /**
+   * The width of the terminal on which a progress line can be redrawn, or null if there is no such terminal.
+   */
   readonly liveColumns: number | null;
-  /** Whether what is printed may be coloured. */
+  /** Whether output may be coloured. */
   readonly colour: boolean;
-  /** How much it can do at a time. */
+  /** The number of CPU cores available. */
   readonly cores: number;
-  /** Wall time in milliseconds; only for the eye. */
+  /** Wall time in milliseconds. The results of a run never depend on it. */
   now(): number;
   /** @throws FileRefused */
   readText(path: string): string;
   /**
-   * Makes sure that a file can be written, before the work whose result goes there is begun. What is
-   * there stays as it is until `commit`.
+   * Checks that a file can be written, before starting the work that produces its contents. An existing file
+   * is unchanged until `commit`.
+   *
    * @throws FileRefused
    */
   prepareFile(path: string): PreparedFile;
   /**
-   * Puts a text in a new file; where there is one of that name already, it gets a number. Makes the folder if there is none.
-   * @returns where it is.
+   * Writes the text to a new file, creating the folder if needed. If the name is taken, a number is appended.
+   *
+   * @returns The path of the file.
    * @throws FileRefused
    */
   keepNew(folder: string, name: string, text: string): string;
-  /** Calls back on the first Ctrl-C, or other signal to end; a second one ends the process. Returns how to stop listening. */
+  /**
+   * Calls back on the first Ctrl-C or other termination signal; a second signal kills the process. Returns a
+   * function that removes the listener.
+   */
   onInterrupt(callback: () => void): () => void;
 }
 
 export interface PreparedFile {
-  /** Puts the whole text in place, or nothing. @throws FileRefused */
+  /** Writes the file atomically. @throws FileRefused */
   commit(text: string): void;
-  /** Leaves no trace. A no-op after `commit`. */
+  /** Discards the temporary file. Does nothing after `commit`. */
   abandon(): void;
 }
 
-/** A file that cannot be used; the message says which, why, and what to do. */
+/**
+ * The error for a file that cannot be read or written. The message names the file, the reason and the remedy.
+ */
 export class FileRefused extends Error {
   constructor(message: string, options?: { cause?: unknown }) {
     super(message, options);

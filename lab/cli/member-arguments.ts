@@ -1,7 +1,7 @@
 import type { NewMember } from '../../src/storage/index.ts';
 import { parseAddress } from '../../src/transport/address.ts';
 
-/** Reads `id=host:port`, once for each member. */
+/** Parses the values of `--member`, each of the form `id=host:port`. */
 export function readMembers(
   written: readonly string[],
 ): { readonly members: readonly NewMember[] } | { readonly mistakes: readonly string[] } {
@@ -13,7 +13,7 @@ export function readMembers(
     if (id === undefined || address === undefined) {
       mistakes.push(`--member: found ${JSON.stringify(text)}, expected <id>=<host:port>`);
     } else if (typeof parsed === 'string') mistakes.push(`--member ${id}: ${parsed}`);
-    else if (parsed.port === 0) mistakes.push(`--member ${id}: others cannot reach port 0`);
+    else if (parsed.port === 0) mistakes.push(`--member ${id}: port 0 is not reachable by other members`);
     else members.push({ id, address });
   }
   return mistakes.length > 0 ? { mistakes } : { members };

@@ -1,6 +1,6 @@
 import type { NewCluster } from '../../src/storage/index.ts';
 
-/** What was made, and what to do with it. */
+/** Formats the members of a newly created cluster, with instructions for starting them. */
 export function formatNewCluster(
   { clusterId, group, members }: NewCluster,
   made: { readonly out: string; readonly backend: string; readonly shards: number },
@@ -11,12 +11,12 @@ export function formatNewCluster(
       `  ${id.padEnd(width)}  at ${address}  ${made.out}/${id}  (incarnation ${incarnation})`,
   );
   const shards = made.shards === 1 ? '' : `, shards: ${made.shards}`;
-  const ofGroup = group === 'default' ? '' : `, group ${group}`;
+  const ofGroup = group === 'default' ? '' : ` of group ${group}`;
   return (
-    `Cluster ${clusterId} is made. Its members${ofGroup}:\n${lines.join('\n')}\n` +
-    'Move each directory to where its replica runs, and start the replica there with this id and address, and\n' +
-    `fileStorage({ directory, backend: '${made.backend}'${shards} }). A bootstrap list may stay as it is: it is\n` +
-    'ignored, since the directory is not empty. What still runs of the old cluster is another cluster from now on:\n' +
-    'stop it, or clients may go on to write there.\n'
+    `Created cluster ${clusterId}. Members${ofGroup}:\n${lines.join('\n')}\n` +
+    'Move each directory to the machine of its replica. Start the replica there with the id and address above and\n' +
+    `fileStorage({ directory, backend: '${made.backend}'${shards} }). You can leave a bootstrap list unchanged: it is\n` +
+    'ignored because the directory is not empty. Replicas of the old cluster that still run are now a separate\n' +
+    'cluster. Stop them, or clients may keep writing to it.\n'
   );
 }

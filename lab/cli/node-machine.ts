@@ -14,10 +14,10 @@ import { availableParallelism } from 'node:os';
 import { dirname, join, parse } from 'node:path';
 import { FileRefused, type Machine, type PreparedFile } from './machine.ts';
 
-/** Ctrl-C, whoever ends a job, and a terminal that is closed. */
+/** The signals sent by Ctrl-C, by a process manager, and by closing the terminal. */
 const ENDING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** The real machine: this process, its terminal and its files. */
+/** The real environment: this process, its terminal and the file system. */
 export function nodeMachine(): Machine {
   const { stdout, stderr, env } = process;
   return {
@@ -44,7 +44,7 @@ export function nodeMachine(): Machine {
   };
 }
 
-/** https://no-color.org and https://force-color.org; an empty variable says nothing. */
+/** Follows https://no-color.org and https://force-color.org. An empty variable counts as unset. */
 export function showsColour(isTerminal: boolean, env: Readonly<Record<string, string | undefined>>): boolean {
   if (env.NO_COLOR) return false;
   if (env.FORCE_COLOR) return env.FORCE_COLOR !== '0' && env.FORCE_COLOR !== 'false';
@@ -61,7 +61,7 @@ function readText(path: string): string {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch (error) {
-    throw new FileRefused(`${path}: found bytes that are no UTF-8 text, expected a scenario in YAML`, {
+    throw new FileRefused(`${path}: found invalid UTF-8, expected a scenario in YAML`, {
       cause: error,
     });
   }
@@ -71,13 +71,13 @@ function whyNotRead(error: unknown): string {
   switch (codeOf(error)) {
     case 'ENOENT':
     case 'ENOTDIR':
-      return 'there is no such file';
+      return 'no such file';
     case 'EISDIR':
-      return 'found a folder, expected a file; name the files in it, for example with *.yaml';
+      return 'found a directory, expected a file; name the files in it, for example with *.yaml';
     case 'EACCES':
-      return 'no permission to read it';
+      return 'no permission to read the file';
     default:
-      return `it cannot be read (${messageOf(error)})`;
+      return `cannot be read (${messageOf(error)})`;
   }
 }
 
@@ -86,7 +86,7 @@ function prepareFile(path: string): PreparedFile {
   let handle: number;
   try {
     const there = statSync(path, { throwIfNoEntry: false });
-    if (there?.isDirectory()) throw new FileRefused(`${path}: found a folder, expected a file to write`);
+    if (there?.isDirectory()) throw new FileRefused(`${path}: found a directory, expected a file to write`);
     // A pipe or a device cannot be replaced by renaming; there is nothing to prepare.
     if (there && !there.isFile()) return inPlace(path);
     handle = openSync(aside, 'wx');
@@ -105,7 +105,7 @@ function prepareFile(path: string): PreparedFile {
     settled = true;
     process.off('exit', abandon);
   };
-  // A program whose output nobody reads any more ends in the middle.
+  // The process may exit before `commit`, for example on a broken pipe. Remove the temporary file then too.
   process.on('exit', abandon);
   return {
     commit(text) {
@@ -153,22 +153,22 @@ function inPlace(path: string): PreparedFile {
 }
 
 function cannotBeWritten(path: string, error: unknown): FileRefused {
-  return new FileRefused(`${path}: it cannot be written (${messageOf(error)})`, { cause: error });
+  return new FileRefused(`${path}: cannot be written (${messageOf(error)})`, { cause: error });
 }
 
 function whyNotWritten(path: string, error: unknown): string {
   switch (codeOf(error)) {
     case 'ENOENT':
-      return `there is no folder ${dirname(path)}; make it first`;
+      return `the directory ${dirname(path)} does not exist; create it first`;
     case 'ENOTDIR':
-      return `${dirname(path)} is not a folder`;
+      return `${dirname(path)} is not a directory`;
     case 'EACCES':
     case 'EPERM':
       return `no permission to write in ${dirname(path)}`;
     case 'EROFS':
-      return `${dirname(path)} is on a file system that cannot be written`;
+      return `${dirname(path)} is on a read-only file system`;
     default:
-      return `it cannot be written (${messageOf(error)})`;
+      return `cannot be written (${messageOf(error)})`;
   }
 }
 

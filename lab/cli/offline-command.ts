@@ -3,8 +3,8 @@ import { type ExitCode, exitCode } from './exit-code.ts';
 import type { Machine } from './machine.ts';
 
 /**
- * Runs a command that makes directories, all of them or none. Ctrl-C ends it at the next step, and what was
- * begun is taken away first.
+ * Runs a command that creates data directories, either all of them or none. Ctrl-C stops the command at its
+ * next step, after it has removed its partial output.
  */
 export async function offlineCommand(
   name: 'restore' | 'recover' | 'adopt',
@@ -17,11 +17,11 @@ export async function offlineCommand(
     return await work(interrupt.signal);
   } catch (error) {
     if (interrupt.signal.aborted) {
-      machine.complain('Interrupted. Nothing was made.\n');
+      machine.complain('Interrupted. Nothing was created.\n');
       return exitCode.interrupted;
     }
     const why = error instanceof Error ? error.message : String(error);
-    machine.complain(`${why}\nNothing was made. \`kontiki ${name} --help\` shows how.\n`);
+    machine.complain(`${why}\nNothing was created. See \`kontiki ${name} --help\` for usage.\n`);
     return error instanceof RecoveryRefused ? exitCode.badInput : exitCode.machineFailed;
   } finally {
     stopListening();

@@ -2,18 +2,25 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { packageFolder } from './package.ts';
 
-/** How another project asks npm for this Kontiki. */
+/** The npm dependency with which a new project installs this copy of Kontiki. */
 export interface OwnSpecifier {
-  /** For its `package.json`. */
+  /** The value for `dependencies.kontiki` in the project's `package.json`. */
   readonly specifier: string;
-  /** The packed file that `specifier` means, to be copied into the project: so that it is there wherever the project goes. */
+  /**
+   * The tarball that `specifier` refers to, if any. It must be copied into the project so that the project
+   * can be moved.
+   */
   readonly tarball: string | null;
 }
 
-/** As it was asked for where it is installed, be that from the registry, a git repository or a file. */
+/**
+ * Returns a specifier for the same source that this Kontiki was installed from: the registry, a git
+ * repository or a file.
+ */
 export function ownSpecifier(folder: string): OwnSpecifier {
   const asked = [folder, packageFolder].flatMap(foldersUpFrom).flatMap(askedFor)[0];
-  // Run from a checkout, or installed for the whole machine: nobody asked for it, and it is where it is.
+  // No `package.json` depends on Kontiki, so it runs from a checkout or a global install. Refer to its
+  // folder.
   if (asked === undefined) return { specifier: `file:${relative(folder, packageFolder)}`, tarball: null };
   const { specifier, path } = asked;
   if (path === null) return { specifier, tarball: null };
@@ -27,7 +34,10 @@ function foldersUpFrom(folder: string): string[] {
   return above === folder ? [folder] : [folder, ...foldersUpFrom(above)];
 }
 
-/** What the `package.json` of a folder asks for; `path` unless it is somewhere else than on this machine. Nothing for a file that is gone. */
+/**
+ * Returns the dependency on Kontiki in a folder's `package.json`; `path` is set if it refers to a local file
+ * or folder. The result is empty if there is no such dependency, or if the local path no longer exists.
+ */
 function askedFor(folder: string): { specifier: string; path: string | null }[] {
   const manifest = join(folder, 'package.json');
   if (!existsSync(manifest)) return [];

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 
 const manifest = createRequire(import.meta.url).resolve('kontiki/package.json');
 
-/** The folder of this package, built or not, installed or not. */
+/** The root folder of this package, whether it runs from source, from a build or from an installation. */
 export const packageFolder = dirname(manifest);
 
 export function packageVersion(): string {

@@ -9,14 +9,14 @@ import { readRunRequest } from './run-request.ts';
 import type { Runner } from './runner.ts';
 import { chooseWorld } from './world.ts';
 
-/** What was written after `kontiki parity`, unchecked. */
+/** The command-line options of `kontiki parity`, before validation. */
 export interface ParityArguments {
   readonly seed?: string;
   readonly longest: string;
   readonly toxiproxy?: string;
 }
 
-/** `kontiki parity`: each scenario in both worlds, side by side. */
+/** `kontiki parity`: runs each scenario in the simulator and on real processes, and compares the results. */
 export async function parityCommand(
   words: readonly string[],
   { seed, longest, toxiproxy }: ParityArguments,
@@ -32,11 +32,11 @@ export async function parityCommand(
   const mistakes = [
     ...[read, world].flatMap((part) => (part.ok ? [] : part.mistakes)),
     ...(minutes === undefined
-      ? [`--longest: found ${JSON.stringify(longest)}, expected whole minutes such as 2m`]
+      ? [`--longest: found ${JSON.stringify(longest)}, expected a number of minutes such as 2m`]
       : []),
   ];
   if (!read.ok || !world.ok || minutes === undefined) {
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. \`kontiki parity --help\` shows how.\n`);
+    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki parity --help\` for usage.\n`);
     return exitCode.badInput;
   }
   const { scenarios, seeds } = read.request;
@@ -44,7 +44,7 @@ export async function parityCommand(
   const short = scenarios.filter(isShort);
   const pairs = await runBoth(short, seeds[0] ?? 1, { machine, simulated, processes: world.runner });
   for (const { name, durationMs } of scenarios.filter((scenario) => !isShort(scenario))) {
-    machine.print(`skipped  ${name}: it lasts ${formatMoment(durationMs)}; --longest takes it in\n`);
+    machine.print(`skipped  ${name}: it lasts ${formatMoment(durationMs)}; raise --longest to include it\n`);
   }
   machine.print(`\n${summaryOf(pairs)}\n`);
   if (pairs.length < short.length) return exitCode.interrupted;
@@ -61,12 +61,17 @@ function summaryOf(pairs: readonly Pair[]): string {
   const agreed = pairs.length - different.length - undecided.length;
   return [
     `${agreed} of ${pairs.length} scenarios agree`,
-    ...(different.length === 0 ? [] : [`not ${different.join(', ')}`]),
-    ...(undecided.length === 0 ? [] : [`undecided on this busy machine: ${undecided.join(', ')}`]),
+    ...(different.length === 0 ? [] : [`different: ${different.join(', ')}`]),
+    ...(undecided.length === 0
+      ? []
+      : [`undecided because the machine was too busy: ${undecided.join(', ')}`]),
   ].join('; ');
 }
 
-/** As many as finish before Ctrl-C. */
+/**
+ * Runs each scenario in the simulator and on real processes. After Ctrl-C, returns the pairs completed so
+ * far.
+ */
 async function runBoth(
   scenarios: readonly Scenario[],
   seed: number,
@@ -80,7 +85,7 @@ async function runBoth(
   try {
     for (const [at, scenario] of scenarios.entries()) {
       const place = `${scenario.name}, ${at + 1} of ${scenarios.length}`;
-      live.begin(`running ${place}, in real time: ${formatMoment(scenario.durationMs)} and more`);
+      live.begin(`running ${place}, in real time: at least ${formatMoment(scenario.durationMs)}`);
       const options = { seed, signal: interrupt.signal };
       const simulated = await by.simulated(scenario, options);
       const processes = await by.processes(scenario, {

@@ -5,17 +5,21 @@ import { type ExitCode, exitCode } from './exit-code.ts';
 import type { Machine } from './machine.ts';
 import { packageFolder } from './package.ts';
 
-/** `kontiki playground`: tells where the page is. Any browser opens it as a file, so nothing has to be served. */
+/**
+ * `kontiki playground`: prints the URL of the playground page. Browsers open it as a local file, so no server
+ * is needed.
+ */
 export function playgroundCommand(machine: Machine): ExitCode {
   const page = join(packageFolder, 'docs', 'playground.html');
   if (!existsSync(page)) {
-    machine.complain(`${page} is not there yet; \`npm run build\` makes it.\n`);
+    machine.complain(`${page} does not exist yet; run \`npm run build\` to create it.\n`);
     return exitCode.badInput;
   }
   machine.print(`Open this in a browser:
+
   ${pathToFileURL(page).href}
 
-It is one file, and asks nobody for anything: copy it to wherever you have a browser.
+The page is a single file and makes no network requests, so you can copy it to any machine with a browser.
 `);
   return exitCode.ok;
 }

@@ -25,13 +25,15 @@ import type { Machine } from './machine.ts';
 import { packageVersion } from './package.ts';
 import type { Runner } from './runner.ts';
 
-/** As `kontiki --help` shows them. Each loads what it runs only when it is asked for. */
+/**
+ * The commands, grouped as in `kontiki --help`. Each command imports its implementation only when it runs.
+ */
 const commands: Readonly<Record<string, readonly ((cli: Cli) => void)[]>> = {
-  'Begin:': [registerDemo, registerPlayground, registerInit],
-  'Put clusters through faults:': [registerRun, registerList, registerReplay, registerSchema],
-  'Find faults that nobody thought of:': [registerFuzz, registerZoo],
-  'On real processes and links:': [registerParity, registerSoak, registerToxiproxy],
-  'Care for stopped replicas:': [
+  'Getting started:': [registerDemo, registerPlayground, registerInit],
+  'Fault injection:': [registerRun, registerList, registerReplay, registerSchema],
+  'Fuzzing:': [registerFuzz, registerZoo],
+  'Testing with real processes and networks:': [registerParity, registerSoak, registerToxiproxy],
+  'Tools for stopped replicas:': [
     registerInspect,
     registerVerify,
     registerRestore,
@@ -41,10 +43,7 @@ const commands: Readonly<Record<string, readonly ((cli: Cli) => void)[]>> = {
   'Help:': [registerHelp, registerCompletion],
 };
 
-/**
- * The whole of `kontiki`: reads the arguments (without the program's own name), does what they say, and
- * returns the exit code.
- */
+/** Runs the `kontiki` CLI with the given arguments (without the program name), and returns the exit code. */
 export async function runProgram(
   written: readonly string[],
   machine: Machine,
@@ -52,13 +51,11 @@ export async function runProgram(
 ): Promise<ExitCode> {
   let code: ExitCode = exitCode.ok;
   const program = new Command('kontiki')
-    .description(
-      "Kontiki's lab, which puts Raft clusters through faults and judges what happens; and its tools for operators.",
-    )
+    .description("Kontiki's fault-injection lab for Raft clusters, and its tools for operators.")
     .version(packageVersion(), '-V, --version', 'print the version')
     .helpOption('-h, --help', 'show this help')
     .configureHelp({ subcommandTerm: (command) => command.name() })
-    .showHelpAfterError('`kontiki --help` shows how.')
+    .showHelpAfterError('See `kontiki --help` for usage.')
     .exitOverride()
     .configureOutput({
       writeOut: (text) => machine.print(text),
@@ -67,7 +64,7 @@ export async function runProgram(
   const cli: Cli = {
     machine,
     loadRunner,
-    command: (name) => program.command(name).showHelpAfterError(`\`kontiki ${name} --help\` shows how.`),
+    command: (name) => program.command(name).showHelpAfterError(`See \`kontiki ${name} --help\` for usage.`),
     exitWith(ended) {
       code = ended;
     },
@@ -85,7 +82,7 @@ export async function runProgram(
     const empty = written.indexOf('');
     if (empty >= 0) {
       const where = empty === 0 ? '' : ` after ${written[empty - 1]}`;
-      machine.complain(`found an empty argument${where}. Is a variable in the command not set?\n`);
+      machine.complain(`found an empty argument${where}. Is a shell variable in the command unset?\n`);
       return exitCode.badInput;
     }
     await program.parseAsync([...written], { from: 'user' });

@@ -10,16 +10,16 @@ import { LiveLine } from './live-line.ts';
 import type { Machine } from './machine.ts';
 import { scratchFolder } from './scratch-folder.ts';
 
-/** What became of one directory. */
+/** The result of reading one directory: a value, or the reason why the directory was refused. */
 export type Read<T> =
   | { readonly directory: string; readonly refused: null; readonly value: T }
   | { readonly directory: string; readonly refused: InspectionRefused };
 
 /**
- * Reads directories one after another; one that is refused does not keep the others from being read. `told` hears of
- * each in turn, and `finished` of all.
+ * Reads directories one after another, continuing after a directory is refused. Calls `onResult` for each
+ * directory, and `onFinished` with all results.
  *
- * @returns 2 when one was refused, else what `finished` says.
+ * @returns Exit code 2 if any directory was refused, otherwise the code that `onFinished` returns.
  */
 export async function readingCommand<T>(
   directories: readonly string[],
@@ -33,7 +33,7 @@ export async function readingCommand<T>(
   const scratch = scratchFolder(
     tmpdir(),
     'kontiki-copy-',
-    'copies of what is read go there, or where TMPDIR says',
+    'temporary copies of the data (set TMPDIR to choose another location)',
   );
   const interrupt = new AbortController();
   const stopListening = machine.onInterrupt(() => interrupt.abort());

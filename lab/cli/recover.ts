@@ -14,13 +14,16 @@ export interface RecoverArguments {
   readonly confirm?: string;
 }
 
-/** `kontiki recover`: an account of what may be lost; once that is confirmed, a new cluster of the survivors. */
+/**
+ * `kontiki recover`: reports which data may be lost and, once the operator confirms, creates a new cluster
+ * from the surviving directories.
+ */
 export async function recoverCommand(written: RecoverArguments, machine: Machine): Promise<ExitCode> {
   const { directories: survivors, out, group, confirm } = written;
   const read = readMembers(written.member);
   if ('mistakes' in read) {
     machine.complain(
-      `${read.mistakes.join('\n')}\nNothing was made. \`kontiki recover --help\` shows how.\n`,
+      `${read.mistakes.join('\n')}\nNothing was created. See \`kontiki recover --help\` for usage.\n`,
     );
     return exitCode.badInput;
   }
@@ -29,9 +32,12 @@ export async function recoverCommand(written: RecoverArguments, machine: Machine
     const { account, cluster } = await recoverCluster({ survivors, out, members, signal, group, confirm });
     machine.print(formatRecoveryAccount(account));
     if (cluster === null) {
-      const other = confirm === undefined ? '' : `--confirm ${confirm} is not the phrase of this account. `;
+      const other =
+        confirm === undefined
+          ? ''
+          : `--confirm ${confirm} does not match the confirmation phrase of this report. `;
       machine.print(
-        `\n${other}Nothing was changed. To accept this and go on, say the same again with\n  --confirm ${account.phrase}\n`,
+        `\n${other}Nothing was changed. To accept this and continue, run the same command again with\n  --confirm ${account.phrase}\n`,
       );
       return exitCode.notConfirmed;
     }

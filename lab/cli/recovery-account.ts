@@ -3,14 +3,14 @@ import { formatCount } from '../report/quantities.ts';
 
 type Survivor = RecoveryAccount['survivors'][number];
 
-/** What a recovery would do, for whoever has to answer for it. */
+/** Formats the consequences of a recovery, for the operator who has to confirm it. */
 export function formatRecoveryAccount(account: RecoveryAccount): string {
   return [
     `Recovery of cluster ${account.clusterId}, group ${account.group}.`,
-    section('The survivors', account.survivors.flatMap(formatSurvivor)),
-    section('The choice', formatChoice(account)),
+    section('Survivors', account.survivors.flatMap(formatSurvivor)),
+    section('Chosen survivor', formatChoice(account)),
     section('What may be lost', formatLoss(account)),
-    section('What may come alive', formatComing(account)),
+    section('What may become committed', formatComing(account)),
   ].join('\n\n');
 }
 
@@ -21,73 +21,76 @@ function section(title: string, lines: readonly string[]): string {
 function formatSurvivor({ directory, identity, held, damage }: Survivor): string[] {
   const who =
     identity === null
-      ? 'of an unknown replica'
+      ? 'unknown replica'
       : `${identity.id}, incarnation ${identity.incarnation}, boot ${identity.boot}`;
-  if (held === null) return [`${directory}: ${who}`, `  damaged, and left out: ${damage}`];
+  if (held === null) return [`${directory}: ${who}`, `  damaged, so not used: ${damage}`];
   const { hardState, log, snapshot } = held;
   const lost =
     damage === null
       ? []
-      : [`  only its log can be used, and it may lack what it had acknowledged: ${damage}`];
+      : [`  only its log is usable, and it may lack entries that it acknowledged: ${damage}`];
   const vote = hardState.votedFor === null ? 'no vote' : `voted for ${hardState.votedFor.id}`;
   const last = log.runs.at(-1)?.term ?? log.floor.term;
   return [
     `${directory}: ${who}`,
-    `  term ${hardState.term}, ${vote}; log from ${log.floor.index + 1} to ${log.lastIndex}, its last entry of term ${last}`,
+    `  term ${hardState.term}, ${vote}; log from ${log.floor.index + 1} to ${log.lastIndex}, last entry in term ${last}`,
     snapshot === null
       ? '  no snapshot'
-      : `  snapshot of entry ${snapshot.index} (term ${snapshot.term}), ${formatCount(snapshot.size)} bytes`,
+      : `  snapshot at entry ${snapshot.index} (term ${snapshot.term}), ${formatCount(snapshot.size)} bytes`,
     ...lost,
   ];
 }
 
 function formatChoice({ chosen, last, leftOut, voters, isQuorum }: RecoveryAccount): string[] {
   const lines = [
-    `${chosen.directory} is chosen. Its log reaches the end of every snapshot found here, and its last entry,`,
-    `${last.index} of term ${last.term}, is the latest: the highest term, then the highest index.`,
+    `${chosen.directory} is chosen. Its log reaches the index of every snapshot found, and its last entry,`,
+    `${last.index} in term ${last.term}, is the most up to date (highest term, then highest index).`,
     leftOut.length === 0
       ? 'It holds everything that the other undamaged survivors hold.'
       : 'It does not hold everything that the others hold; see below.',
-    `Of the ${formatCount(voters.all)} voters it lists, ${formatCount(voters.surviving)} survive here undamaged.`,
+    `Of the ${formatCount(voters.all)} voters in its configuration, ${formatCount(voters.surviving)} are among the undamaged survivors.`,
   ];
   if (!isQuorum) return lines;
   return [
     ...lines,
-    'THAT IS A MAJORITY: start them as they are, and they go on as the same cluster, with nothing lost. Recover only',
+    'THAT IS A MAJORITY: start them as they are, and they continue as the same cluster with no data loss. Recover only',
     'if they cannot be started.',
   ];
 }
 
 function formatLoss({ chosen, last, leftOut, survivors, isQuorum }: RecoveryAccount): string[] {
   const lines: string[] = [];
-  if (isQuorum) lines.push('- Nothing that was acknowledged, as these are a majority.');
+  if (isQuorum) lines.push('- No acknowledged entries, because the survivors are a majority.');
   else {
     lines.push(
-      '- Acknowledged entries that only the lost members had. They cannot be counted. To estimate how many there are,',
-      `  compare ${last.index} with the last raft_commit_index that your monitoring has of any member, and ask clients`,
-      '  what was acknowledged to them last.',
+      '- Acknowledged entries that only the lost members had. Their number is unknown. To estimate it,',
+      `  compare ${last.index} with the highest raft_commit_index that your monitoring recorded for any member, and ask`,
+      '  clients which of their writes were acknowledged last.',
     );
   }
   for (const { by, from, to } of leftOut) {
     lines.push(
-      `- Entries ${from} to ${to.index} (last of term ${to.term}) of ${by.directory}. The chosen log has other entries in`,
-      '  their place, or none. Nothing here tells which of them were acknowledged. To keep these instead,',
+      `- Entries ${from} to ${to.index} (the last in term ${to.term}) of ${by.directory}. The chosen log has different entries`,
+      '  at those indexes, or none. The survivors do not show which were acknowledged. To keep these entries instead,',
       `  recover from ${by.directory} alone.`,
     );
   }
   for (const { directory } of survivors.filter(({ held }) => held === null)) {
-    lines.push(`- What ${directory} alone holds: it is damaged. Keep it.`);
+    lines.push(`- Entries that only ${directory} holds, because it is damaged. Keep that directory.`);
   }
-  lines.push(`- Nothing in the directories: they stay as they are. Keep ${chosen.directory} and the others.`);
+  lines.push(
+    `- The surviving directories themselves are not changed. Keep ${chosen.directory} and the others.`,
+  );
   return lines;
 }
 
 function formatComing({ chosen, last }: RecoveryAccount): string[] {
   const proven = chosen.held.snapshot?.index ?? 0;
   const count = last.index - proven;
-  if (count === 0) return ['- Nothing: all that is kept is in the snapshot, and was committed.'];
+  if (count === 0)
+    return ['- Nothing: all retained entries are in the snapshot, and were already committed.'];
   return [
-    `- ${formatCount(count)} entries after entry ${proven}, up to ${last.index}. Most of them were committed. The last ones may`,
-    '  never have been, and are now: a command whose proposal ended as OutcomeUnknown may be applied.',
+    `- ${formatCount(count)} entries after entry ${proven}, up to ${last.index}. Most were already committed. The last ones may`,
+    '  not have been, but will be now: a command whose proposal ended with OutcomeUnknown may be applied.',
   ];
 }

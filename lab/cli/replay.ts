@@ -16,7 +16,7 @@ export interface ReplayArguments {
   readonly until?: string;
 }
 
-/** `kontiki replay`: one run, line by line. */
+/** `kontiki replay`: runs a scenario with one seed, and prints every event. */
 export async function replayCommand(written: ReplayArguments, machine: Machine): Promise<ExitCode> {
   const mistakes: string[] = [];
   const scenario = loadScenario(written.file, machine, mistakes);
@@ -29,9 +29,9 @@ export async function replayCommand(written: ReplayArguments, machine: Machine):
   }
   const seed = /^\d{1,10}$/.test(written.seed) ? Number(written.seed) : null;
   if (seed === null)
-    mistakes.push(`--seed: found ${JSON.stringify(written.seed)}, expected a whole number from 0`);
+    mistakes.push(`--seed: found ${JSON.stringify(written.seed)}, expected a non-negative integer`);
   if (scenario === null || seed === null || mistakes.length > 0) {
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. \`kontiki replay --help\` shows how.\n`);
+    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki replay --help\` for usage.\n`);
     return exitCode.badInput;
   }
   const interrupt = new AbortController();
@@ -61,7 +61,7 @@ export async function replayCommand(written: ReplayArguments, machine: Machine):
 class Steps {
   readonly #print: (text: string) => void;
   readonly #fromMs: number;
-  /** Of each replica, its state in words. */
+  /** The latest description of each replica's state, by replica id. */
   readonly #states = new Map<string, string>();
 
   constructor(print: (text: string) => void, fromMs: number) {
@@ -102,6 +102,7 @@ function moment(option: string, text: string, mistakes: string[]): number {
   const time = parseDuration(text);
   if (time.ok) return time.value;
   mistakes.push(`${option}: found ${JSON.stringify(text)}, expected ${time.expected}`);
-  // Neither before nor after any other, so that one mistake is told once.
+  // NaN fails every comparison, so the invalid time does not also cause an error about the order of `--from`
+  // and `--until`.
   return Number.NaN;
 }

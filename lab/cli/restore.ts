@@ -14,7 +14,7 @@ export interface RestoreArguments {
   readonly shards: string;
 }
 
-/** `kontiki restore`: a new cluster from a backup. */
+/** `kontiki restore`: creates a new cluster from a backup. */
 export async function restoreCommand(written: RestoreArguments, machine: Machine): Promise<ExitCode> {
   const { backup, out, backend, shards } = written;
   const read = readMembers(written.member);
@@ -24,7 +24,9 @@ export async function restoreCommand(written: RestoreArguments, machine: Machine
   }
   if (!/^\d+$/.test(shards)) mistakes.push(`--shards: found ${JSON.stringify(shards)}, expected 1 to 64`);
   if ('mistakes' in read || mistakes.length > 0) {
-    machine.complain(`${mistakes.join('\n')}\nNothing was made. \`kontiki restore --help\` shows how.\n`);
+    machine.complain(
+      `${mistakes.join('\n')}\nNothing was created. See \`kontiki restore --help\` for usage.\n`,
+    );
     return exitCode.badInput;
   }
   const settings = { backend: backend === 'level' ? 'level' : 'files', shards: Number(shards) } as const;

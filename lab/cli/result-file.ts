@@ -6,7 +6,10 @@ import { FileRefused, type Machine, type PreparedFile } from './machine.ts';
 
 const formats = { '--json': formatResultsJson, '--junit': formatResultsJunit, '--report': formatPage };
 
-/** Where results go for other programs, or for a browser, once they are there. */
+/**
+ * An output file for the results of `kontiki run`, in JSON, JUnit XML or HTML. It is prepared before the runs
+ * and written after them.
+ */
 export class ResultFile {
   readonly #option: keyof typeof formats;
   readonly #file: PreparedFile;
@@ -16,7 +19,10 @@ export class ResultFile {
     this.#file = file;
   }
 
-  /** Null, and a mistake more, where it cannot be written. `-` is the standard output. */
+  /**
+   * Prepares the file; `-` means stdout. If the file cannot be written, appends a message to `problems` and
+   * returns null.
+   */
   static prepare(
     option: keyof typeof formats,
     path: string,
@@ -24,7 +30,7 @@ export class ResultFile {
   ): ResultFile | null {
     if (scenarios.includes(path)) {
       mistakes.push(
-        `${option} ${path}: found a scenario to run, expected another file, since this one is overwritten`,
+        `${option} ${path}: this file is one of the scenarios to run and would be overwritten; choose another file`,
       );
       return null;
     }
@@ -40,7 +46,7 @@ export class ResultFile {
     }
   }
 
-  /** Returns why it cannot be written, or null. */
+  /** Writes the results. Returns an error message on failure, and null on success. */
   write(results: readonly RunResult[], drawn: DrawnRun | null): string | null {
     try {
       this.#file.commit(formats[this.#option](results, drawn));
@@ -51,7 +57,7 @@ export class ResultFile {
     }
   }
 
-  /** Leaves no trace. A no-op after `write`. */
+  /** Discards the temporary file. Does nothing after `write`. */
   abandon(): void {
     this.#file.abandon();
   }

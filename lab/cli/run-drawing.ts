@@ -5,10 +5,13 @@ import { verdicts } from '../report/verdict.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { ChosenWorld, Runner } from './runner.ts';
 
-/** `one`: the run that tells most. `violations`: the first of each kind. */
+/**
+ * Which runs get an HTML report: `one` selects the worst run, and `violations` the first violation found by
+ * each checker.
+ */
 export type Drawn = 'one' | 'violations';
 
-/** Which of these runs are drawn. */
+/** Selects the runs that get an HTML report. */
 export function chosenOf(results: readonly RunResult[], drawn: Drawn): readonly RunResult[] {
   const [first] = results;
   if (first === undefined) return [];
@@ -22,7 +25,7 @@ export function chosenOf(results: readonly RunResult[], drawn: Drawn): readonly 
   return [...kinds.values()];
 }
 
-/** Draws a few runs of many. */
+/** Records the few runs, out of many, that get an HTML report. */
 export class RunDrawing {
   readonly #world: ChosenWorld;
   readonly #drawn: Drawn;
@@ -34,7 +37,10 @@ export class RunDrawing {
     this.#drawn = drawn;
   }
 
-  /** On real processes no run comes again, so each is watched while it lasts. */
+  /**
+   * Runs a scenario. A run on real processes cannot be repeated, so each is recorded as it happens, and its
+   * recording is kept only while the run is selected for a report.
+   */
   readonly runner: Runner = async (scenario, options) => {
     if (this.#world.time === 'virtual') return this.#world.runner(scenario, options);
     const { result, picture } = await this.#watch(scenario, options);
@@ -45,7 +51,10 @@ export class RunDrawing {
     return result;
   };
 
-  /** In virtual time that takes the run once more. Null when that was broken off. */
+  /**
+   * Returns the recording of a run. A simulated run is repeated to record it. Returns null if that is
+   * aborted.
+   */
   async of(result: RunResult, scenarios: readonly Scenario[], signal: AbortSignal): Promise<DrawnRun | null> {
     const watched = this.#watched.get(result);
     if (watched !== undefined) return { result, picture: watched };

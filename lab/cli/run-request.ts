@@ -6,29 +6,29 @@ import { ResultFile } from './result-file.ts';
 import type { Drawn } from './run-drawing.ts';
 import type { WorldArguments } from './world.ts';
 
-/** What was written after `kontiki run`, unchecked. */
+/** The command-line arguments of `kontiki run`, before validation. */
 export interface RunArguments extends WorldArguments {
-  /** Files, and whatever else is no known option. */
+  /** Scenario files and names, and any unknown options. */
   readonly words: readonly string[];
   readonly seed: string | undefined;
   readonly runs: string | undefined;
   readonly json: string | undefined;
   readonly junit?: string | undefined;
-  /** false: not even of a violation. */
+  /** The path of the HTML report. False disables reports, even for violations. */
   readonly report?: string | false | undefined;
   readonly jobs?: string | undefined;
 }
 
 export interface RunRequest {
   readonly scenarios: readonly Scenario[];
-  /** Consecutive, at least one. */
+  /** The seeds to run: consecutive, and at least one. */
   readonly seeds: readonly number[];
-  /** Runs at a time. */
+  /** The number of parallel runs. */
   readonly jobs: number;
   readonly files: readonly ResultFile[];
-  /** Which runs are drawn; null: none. */
+  /** Which runs get an HTML report, or null for none. */
   readonly draws: Drawn | null;
-  /** The standard output is for another program, so that people are told on the other one. */
+  /** Whether stdout carries machine-readable results. Output for humans then goes to stderr. */
   readonly printsResults: boolean;
 }
 
@@ -50,7 +50,10 @@ const OPTIONS = [
   '--help',
 ];
 
-/** Checks everything before anything runs, and tells all mistakes at once, a line each. */
+/**
+ * Validates all arguments before anything runs, and returns either the request or all problems, one line
+ * each.
+ */
 export function readRunRequest(
   { words, seed, runs, jobs, json, junit, report, world }: RunArguments,
   machine: Machine,
@@ -58,7 +61,7 @@ export function readRunRequest(
   const mistakes: string[] = [];
   const first = wholeNumber('--seed', seed ?? String(SEED_DEFAULT), 0, SEED_MAX, mistakes);
   const count = wholeNumber('--runs', runs ?? '1', 1, RUNS_MAX, mistakes);
-  // Bounds of time say nothing of processes that wait for those of another run.
+  // Parallel runs on real processes would compete for the CPU, which makes their time bounds meaningless.
   const jobsMax = world === 'processes' ? 1 : JOBS_MAX;
   const threads = wholeNumber(
     '--jobs',
@@ -68,7 +71,9 @@ export function readRunRequest(
     mistakes,
   );
   if (threads !== null && threads > jobsMax) {
-    mistakes.push(`--jobs: found ${threads}, expected 1: runs on processes would take each other's time`);
+    mistakes.push(
+      `--jobs: found ${threads}, expected 1: parallel runs on real processes would slow each other down`,
+    );
   }
   if (first !== null && count !== null && first + count - 1 > SEED_MAX) {
     mistakes.push(`--runs: found ${count} from seed ${first}, expected a last seed of at most ${SEED_MAX}`);
@@ -83,13 +88,14 @@ export function readRunRequest(
     const wrong: string[] = [];
     const scenario = loadScenario(word, machine, wrong);
     if (scenario !== null) scenarios.push(scenario);
-    // The 7 of `--sed 7` is no file, and the option it belongs to has been complained about already.
+    // In `--sed 7`, the 7 is the value of an unknown option that was already reported. Do not report it as a
+    // missing file.
     const before = words[position - 1];
     const isValue = before !== undefined && isOption(before) && !before.includes('=') && /^\d+$/.test(word);
     if (!isValue) mistakes.push(...wrong);
   }
   if (words.length === 0)
-    mistakes.push('found no scenario file, expected at least one, or a name that `kontiki list` shows');
+    mistakes.push('found no scenario file, expected at least one file or a name from `kontiki list`');
 
   const outputs = [
     ['--json', json],
@@ -98,7 +104,7 @@ export function readRunRequest(
   ] as const;
   const [printed, ...more] = outputs.flatMap(([option, path]) => (path === '-' ? [option] : []));
   for (const option of more) {
-    mistakes.push(`${option} -: found ${printed} - as well, expected a file for one of them`);
+    mistakes.push(`${option} -: stdout is already used by ${printed} -; write one of them to a file`);
   }
   const files = outputs.flatMap(([option, path]) =>
     path === undefined
@@ -132,7 +138,7 @@ function wholeNumber(
 ): number | null {
   const value = /^\d{1,16}$/.test(found) ? Number(found) : Number.NaN;
   if (value >= from && value <= to) return value;
-  mistakes.push(`${option}: found ${JSON.stringify(found)}, expected a whole number from ${from} to ${to}`);
+  mistakes.push(`${option}: found ${JSON.stringify(found)}, expected an integer from ${from} to ${to}`);
   return null;
 }
 

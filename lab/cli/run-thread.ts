@@ -3,7 +3,7 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { runScenario } from '../world/simulated/run-scenario.ts';
 import type { ThreadMessage } from './run-threads.ts';
 
-/** One thread of `kontiki run --jobs`: runs what it is sent, one at a time. */
+/** The worker thread for `kontiki run --jobs`. It runs the scenarios that it receives, one at a time. */
 parentPort?.on('message', ({ scenario, seed }: { scenario: Scenario; seed: number }) => {
   const tell = (message: ThreadMessage): void => parentPort?.postMessage(message);
   runScenario(scenario, { seed, onProgress: (progress) => tell({ progress }) }).then(

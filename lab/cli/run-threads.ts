@@ -7,7 +7,7 @@ export type ThreadMessage =
   | { readonly result: RunResult }
   | { readonly error: unknown };
 
-/** Runs scenarios in threads of their own; those beyond their number wait for one. */
+/** A pool of worker threads that run scenarios. A run waits until a thread is free. */
 export class RunThreads {
   readonly #threads: readonly Worker[];
   readonly #free: Worker[];
@@ -26,7 +26,9 @@ export class RunThreads {
     try {
       return await new Promise<RunResult>((resolve, reject) => {
         thread.removeAllListeners();
-        thread.on('error', reject).on('exit', () => reject(new Error('the thread of this run ended')));
+        thread
+          .on('error', reject)
+          .on('exit', () => reject(new Error('the worker thread exited during this run')));
         thread.on('message', (message: ThreadMessage) => {
           if ('progress' in message) onProgress?.(message.progress);
           else if ('result' in message) resolve(message.result);
@@ -41,7 +43,7 @@ export class RunThreads {
     }
   };
 
-  /** What is under way is given up. */
+  /** Terminates all threads, abandoning the runs in progress. */
   async close(): Promise<void> {
     for (const thread of this.#threads) thread.removeAllListeners();
     await Promise.all(this.#threads.map((thread) => thread.terminate()));

@@ -19,7 +19,10 @@ import { type FinishedRun, RunsInOrder } from './runs-in-order.ts';
 import { reportViolations } from './violation-reports.ts';
 import { chooseWorld } from './world.ts';
 
-/** `kontiki run`: every scenario with every seed, a verdict for each scenario, and one exit code. */
+/**
+ * `kontiki run`: runs every scenario with every seed, prints a verdict per scenario, and returns the exit
+ * code.
+ */
 export async function runCommand(written: RunArguments, machine: Machine, runner: Runner): Promise<ExitCode> {
   const read = readRunRequest(written, machine);
   const world = await chooseWorld(written, runner);
@@ -27,7 +30,7 @@ export async function runCommand(written: RunArguments, machine: Machine, runner
   if (!read.ok || !world.ok || misfits.length > 0) {
     if (read.ok) for (const file of read.request.files) file.abandon();
     const mistakes = [...[read, world].flatMap((part) => (part.ok ? [] : part.mistakes)), ...misfits];
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. \`kontiki run --help\` shows how.\n`);
+    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki run --help\` for usage.\n`);
     return exitCode.badInput;
   }
   const { request } = read;
@@ -69,7 +72,7 @@ async function runAll(
   }
   if (request.scenarios.length > 1) say(formatSummary(request, results, palette));
   const [chosen] = request.draws === 'one' ? chosenOf(results, 'one') : [];
-  if (chosen !== undefined) live.begin('drawing a run');
+  if (chosen !== undefined) live.begin('recording a run for the HTML report');
   const drawn =
     chosen === undefined ? null : ((await drawing?.of(chosen, request.scenarios, signal)) ?? null);
   live.clear();
@@ -82,7 +85,10 @@ async function runAll(
   return codeOf(results);
 }
 
-/** As many seeds as finish; `stopped` says why not all, null when all did. */
+/**
+ * Collects the results of one scenario, seed by seed. `stopped` is null if all runs finished, and otherwise
+ * the reason why they did not.
+ */
 async function finishedRuns(
   scenario: Scenario,
   seeds: readonly number[],
@@ -122,7 +128,7 @@ function describeFailure(scenario: Scenario, seed: number, error: unknown, world
   const account = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return (
     `The lab itself failed while running ${scenario.name} with seed ${seed}, so there is no verdict:\n` +
-    `${account}\nTo see it again: ${again}`
+    `${account}\nTo reproduce: ${again}`
   );
 }
 
@@ -134,7 +140,10 @@ function formatRuns(runs: readonly FinishedRun[], palette: Style): string {
     : formatAggregate(results, palette, spanOf(runs));
 }
 
-/** From the beginning of the first to the end of the last, whichever these are; runs of another scenario may go on meanwhile. */
+/**
+ * Returns the wall time from the earliest start to the latest end of these runs. Runs of other scenarios may
+ * overlap that period.
+ */
 function spanOf(runs: readonly FinishedRun[]): number {
   const ends = runs.map(({ endedAtMs }) => endedAtMs);
   const beginnings = runs.map(({ result, endedAtMs }) => endedAtMs - result.wallMs);

@@ -2,7 +2,7 @@ import type { RunResult } from '../report/run-result.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { PlayOptions } from '../world/scenario-run.ts';
 
-/** Runs one scenario with one seed; rejects only when the lab itself fails, or when aborted. */
+/** Runs one scenario with one seed. Rejects only if the lab itself fails or the run is aborted. */
 export type Runner = (
   scenario: Scenario,
   options: { readonly seed: number; readonly tellsSteps?: boolean } & Pick<
@@ -11,14 +11,14 @@ export type Runner = (
   >,
 ) => Promise<RunResult>;
 
-/** Where scenarios run: in virtual time, or on processes of this machine. */
+/** Where scenarios run: in the simulator, or on real processes on this machine. */
 export interface ChosenWorld {
   readonly ok: true;
   readonly runner: Runner;
   readonly time: 'virtual' | 'real';
-  /** What has to be written again to have the same. */
+  /** The command-line options that select this world again. */
   readonly options: readonly string[];
-  /** What was written and does not fit this scenario. */
+  /** Returns a message for each command-line option that does not fit the scenario. */
   readonly misfits: (scenario: Scenario) => readonly string[];
 }
 

@@ -5,16 +5,22 @@ import type { Machine } from './machine.ts';
 import type { RunRequest } from './run-request.ts';
 import type { ChosenWorld } from './runner.ts';
 
-/** Runs begun for each job: some wait, so that no thread is idle while a long run before them goes on. */
+/**
+ * The number of runs started ahead for each job. The queued runs keep all threads busy while an earlier, long
+ * run is still in progress.
+ */
 const AHEAD = 4;
 
 export interface FinishedRun {
   readonly result: RunResult;
-  /** By the machine's clock. */
+  /** The wall time at which the run ended. */
   readonly endedAtMs: number;
 }
 
-/** All runs that were asked for: scenario by scenario, seed by seed, however many are under way. */
+/**
+ * Starts the requested runs, possibly in parallel, and returns their results in order: by scenario, then by
+ * seed.
+ */
 export class RunsInOrder {
   readonly #request: RunRequest;
   readonly #world: ChosenWorld;
@@ -40,13 +46,14 @@ export class RunsInOrder {
     });
   }
 
-  /** Null once the runs were interrupted. Rejects when the lab itself failed. */
+  /** Returns the next result, or null after an interrupt. Rejects if the lab itself failed. */
   async next(): Promise<FinishedRun | null> {
     const { scenarios, seeds, jobs } = this.#request;
     const ahead = jobs === 1 ? 1 : jobs * AHEAD;
     while (this.#underWay.length < ahead && this.#begun < scenarios.length * seeds.length) this.#begin();
     try {
-      // A runner that is deep in a step does not see the signal at once; Ctrl-C should not wait for it.
+      // A runner in the middle of a step does not notice the abort signal at once, and Ctrl-C should not wait
+      // for it.
       const result = await Promise.race([this.#underWay.shift() ?? null, this.#aborted]);
       return this.#signal.aborted ? null : result;
     } catch (error) {
@@ -74,7 +81,7 @@ export class RunsInOrder {
         ),
     });
     const run = running.then((result) => ({ result, endedAtMs: this.#machine.now() }));
-    // Whoever comes for it is told; until then a failure is not one that nobody handles.
+    // `next` reports a failure when it reaches this run. Until then, prevent an unhandled rejection.
     run.catch(() => {});
     this.#underWay.push(run);
   }

@@ -1,7 +1,7 @@
 import { faultKinds } from '../scenario/fault-settings.ts';
 import { scenarioJsonSchema } from '../scenario/json-schema.ts';
 
-/** As much of JSON Schema as the one of scenarios uses. */
+/** The subset of JSON Schema that the scenario schema uses. */
 interface Schema {
   readonly description?: string;
   readonly type?: string;
@@ -17,7 +17,7 @@ interface Schema {
   readonly anyOf?: readonly Schema[];
 }
 
-/** Of each fault, one way to write it. Steps of a timeline are made of them. */
+/** An example value for each kind of fault, used in the sample timeline steps. */
 const faultExamples: Readonly<Record<(typeof faultKinds)[number], string>> = {
   partition: '{on: leader, from: one follower, direction: outgoing}',
   network: '{on: all, latency: 50ms..200ms, loss: 5%}',
@@ -33,7 +33,7 @@ const faultExamples: Readonly<Record<(typeof faultKinds)[number], string>> = {
   membership: '{add: n4, remove: leader}',
 };
 
-/** Every setting of a scenario file, as Markdown, out of the schema that files are checked by. */
+/** Renders the Markdown reference of all scenario settings from the schema that validates scenario files. */
 export function scenarioReference(): string {
   const schema = JSON.parse(scenarioJsonSchema()) as Schema;
   const { timeline, ...rest } = schema.properties ?? {};
@@ -44,8 +44,8 @@ export function scenarioReference(): string {
   return [
     '# Scenario reference',
     '',
-    'Every setting of a scenario file. This page is made by `npm run schema`, out of the schema that files are checked by.',
-    '[Scenarios](scenarios.md) shows how they go together, and whom `leader` or `2 random` mean.',
+    'Every setting of a scenario file. `npm run schema` generates this page from the schema that validates the files.',
+    '[Scenarios](scenarios.md) explains how the settings combine, and which replicas selectors such as `leader` or `2 random` select.',
     '',
     ...table(single, schema),
     ...sections.flatMap(([name, one]) => [
@@ -57,7 +57,7 @@ export function scenarioReference(): string {
     ]),
     '## timeline',
     '',
-    'A list of steps. Each has one fault, and these:',
+    'A list of steps. Each step has exactly one fault, and these settings:',
     '',
     ...table(others, timeline?.items ?? {}),
     ...faultKinds.flatMap((kind) => faultSection(kind, step[kind] ?? {})),
@@ -70,13 +70,13 @@ function faultSection(name: (typeof faultKinds)[number], fault: Schema): string[
   const settings = fault.properties === undefined ? fault.anyOf?.find(({ properties }) => properties) : fault;
   const example = `  - {at: 5s, ${name}: ${faultExamples[name]}}`;
   const head = [`### ${name}`, '', fault.description ?? '', '', '```yaml', 'timeline:', example, '```', ''];
-  // Of some there is only whom they strike.
+  // Faults whose only setting is `on` need no table.
   return Object.keys(settings?.properties ?? {}).length < 2 || settings === undefined
     ? head
     : [...head, ...table(rows(settings), settings)];
 }
 
-/** Settings within settings stand with them: `snapshots.entries`. */
+/** Flattens nested settings into rows with dotted names, such as `snapshots.entries`. */
 function rows({ properties = {} }: Schema): [name: string, schema: Schema][] {
   return Object.entries(properties).flatMap(([name, schema]) =>
     schema.properties === undefined
@@ -91,8 +91,8 @@ function table(settings: readonly [name: string, schema: Schema][], { required =
     '|---|---|---|---|',
     ...settings.map(([name, schema]) => {
       const byDefault = schema.default === undefined || schema.default === '' ? '' : code(schema.default);
-      const meaning = schema.description ?? (name === 'on' ? 'Whom it strikes.' : '');
-      return `| \`${name}\` | ${exampleOf(schema)} | ${required.includes(name) ? 'needed' : byDefault} | ${meaning} |`;
+      const meaning = schema.description ?? (name === 'on' ? 'The replicas to inject the fault into.' : '');
+      return `| \`${name}\` | ${exampleOf(schema)} | ${required.includes(name) ? 'required' : byDefault} | ${meaning} |`;
     }),
     '',
   ];
@@ -102,7 +102,10 @@ function code(value: unknown): string {
   return `\`${typeof value === 'string' ? value : JSON.stringify(value)}\``;
 }
 
-/** A value that shows how the setting is written; texts are told apart by their patterns. */
+/**
+ * Returns an example value that shows the syntax of a setting. String settings are distinguished by their
+ * patterns.
+ */
 function exampleOf(schema: Schema): string {
   if (schema.const !== undefined) return code(schema.const);
   if (schema.enum !== undefined) return schema.enum.map(code).join(', ');
@@ -123,9 +126,9 @@ function exampleOf(schema: Schema): string {
   return 'text';
 }
 
-/** More than this is as good as no bound. */
+/** Upper bounds above this are too large to matter, and are not shown. */
 const BOUND_MAX = 1_000;
 
 function numbersOf({ minimum = 0, maximum = Number.POSITIVE_INFINITY }: Schema): string {
-  return maximum > BOUND_MAX ? `from ${minimum}` : `${minimum} to ${maximum}`;
+  return maximum > BOUND_MAX ? `${minimum} or more` : `${minimum} to ${maximum}`;
 }

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { PlaceRefused } from '../world/processes/place-refused.ts';
 
 /**
- * Makes a new folder below `parent`, for whoever calls to remove.
+ * Creates a uniquely named folder under `parent`. The caller must remove it.
+ *
  * @throws PlaceRefused
  */
 export function scratchFolder(parent: string, prefix: string, whatFor: string): string {
@@ -12,6 +13,6 @@ export function scratchFolder(parent: string, prefix: string, whatFor: string): 
     return mkdtempSync(join(parent, prefix));
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    throw new PlaceRefused(`${parent}: ${whatFor}, and nothing can be written there (${why})`, error);
+    throw new PlaceRefused(`cannot create a directory in ${parent} for ${whatFor}: ${why}`, error);
   }
 }

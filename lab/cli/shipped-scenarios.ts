@@ -6,7 +6,7 @@ import { packageFolder } from './package.ts';
 const folder = join(packageFolder, 'scenarios');
 const ENDING = '.yaml';
 
-/** The names of the scenarios that come with the package, in the order of the alphabet. */
+/** Returns the names of the built-in scenarios, in alphabetical order. */
 export function shippedScenarios(): string[] {
   return readdirSync(folder)
     .filter((file) => file.endsWith(ENDING))
@@ -18,8 +18,8 @@ export function shippedScenarioFile(name: string): string {
   return join(folder, `${name}${ENDING}`);
 }
 
-/** What somebody may have meant who named none of them. */
+/** Returns a hint for an unknown scenario name: a similar name, or how to list all names. */
 export function shippedScenarioHint(word: string): string {
   const meant = didYouMean(word, shippedScenarios());
-  return meant === null ? '`kontiki list` shows the scenarios that have names' : `did you mean ${meant}?`;
+  return meant === null ? '`kontiki list` shows the built-in scenarios' : `did you mean ${meant}?`;
 }

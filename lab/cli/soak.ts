@@ -12,18 +12,21 @@ import { type ExitCode, exitCode } from './exit-code.ts';
 import { LiveLine } from './live-line.ts';
 import { FileRefused, type Machine } from './machine.ts';
 
-/** What was written after `kontiki soak`, unchecked. */
+/** The command-line options of `kontiki soak`, before validation. */
 export interface SoakArguments {
   readonly time: string;
   readonly seed: string;
 }
 
 const SECONDS_MIN = 20;
-/** Nothing in a scenario lasts longer. */
+/** One day, the longest duration that a scenario allows. */
 const SECONDS_MAX = 24 * 3600;
 const UNITS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600 };
 
-/** `kontiki soak`: faults by chance on real processes, for as long as is asked, or until Ctrl-C; then the verdict. */
+/**
+ * `kontiki soak`: injects random faults into real processes for the requested time or until Ctrl-C, then
+ * prints the verdict.
+ */
 export async function soakCommand({ time, seed }: SoakArguments, machine: Machine): Promise<ExitCode> {
   const [, count = '', unit = ''] = /^(\d{1,5})([smh])$/.exec(time) ?? [];
   const seconds = Number(count) * (UNITS[unit] ?? 0);
@@ -31,10 +34,12 @@ export async function soakCommand({ time, seed }: SoakArguments, machine: Machin
     ...(seconds >= SECONDS_MIN && seconds <= SECONDS_MAX
       ? []
       : [`--time: found ${JSON.stringify(time)}, expected ${SECONDS_MIN}s to 24h, such as 10m`]),
-    ...(/^\d{1,9}$/.test(seed) ? [] : [`--seed: found ${JSON.stringify(seed)}, expected a whole number`]),
+    ...(/^\d{1,9}$/.test(seed)
+      ? []
+      : [`--seed: found ${JSON.stringify(seed)}, expected a non-negative integer`]),
   ];
   if (mistakes.length > 0) {
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. \`kontiki soak --help\` shows how.\n`);
+    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki soak --help\` for usage.\n`);
     return exitCode.badInput;
   }
   const yaml = toYaml(soakDocument(SimulatedRandom.fromSeed(Number(seed)).stream('soak'), seconds));
@@ -43,7 +48,7 @@ export async function soakCommand({ time, seed }: SoakArguments, machine: Machin
   const stopListening = machine.onInterrupt(() => interrupt.abort());
   const live = new LiveLine(machine);
   live.begin(
-    `faults on real processes for ${formatMoment(seconds * 1000)}, seed ${seed}; Ctrl-C ends it with a verdict`,
+    `injecting faults into real processes for ${formatMoment(seconds * 1000)}, seed ${seed}; Ctrl-C stops early and prints the verdict`,
   );
   let faults = 0;
   try {
@@ -68,7 +73,7 @@ export async function soakCommand({ time, seed }: SoakArguments, machine: Machin
     const again = `kontiki soak --time ${time} --seed ${seed}`;
     machine.print(formatVerdict({ ...result, again }, style(machine.colour)));
     machine.print(`\n${formatResources(result.resources ?? [])}`);
-    if (growth !== null) machine.print(`\nGROWS: ${growth}\n`);
+    if (growth !== null) machine.print(`\nRESOURCE GROWTH: ${growth}\n`);
     if (result.kept) keepScenario(result.kept, yaml, machine);
     return growth === null ? codeOf([result]) : exitCode.violation;
   } finally {

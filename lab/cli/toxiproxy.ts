@@ -15,20 +15,20 @@ export interface ToxiproxyArguments {
 const STEPS = 2 ** 30;
 const EXAMPLE = '[{"name": "database", "listen": "127.0.0.1:5433", "upstream": "127.0.0.1:5432"}]';
 
-/** `kontiki toxiproxy`: serves until Ctrl-C. */
+/** `kontiki toxiproxy`: serves the Toxiproxy API until Ctrl-C. */
 export async function toxiproxyCommand(
   { host, port, config, seed }: ToxiproxyArguments,
   machine: Machine,
 ): Promise<ExitCode> {
   const refuse = (why: string): ExitCode => {
-    machine.complain(`${why}\nNothing was started. \`kontiki toxiproxy --help\` shows how.\n`);
+    machine.complain(`${why}\nNothing was started. See \`kontiki toxiproxy --help\` for usage.\n`);
     return exitCode.badInput;
   };
   if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) {
     return refuse(`--port: found ${JSON.stringify(port)}, expected a number up to 65535`);
   }
   if (seed !== undefined && !/^\d{1,9}$/.test(seed)) {
-    return refuse(`--seed: found ${JSON.stringify(seed)}, expected a whole number`);
+    return refuse(`--seed: found ${JSON.stringify(seed)}, expected a non-negative integer`);
   }
   const random = seed === undefined ? null : SimulatedRandom.fromSeed(Number(seed)).stream('toxiproxy');
   let toxiproxy: Toxiproxy;
@@ -51,7 +51,7 @@ export async function toxiproxyCommand(
       return refuse(`${config}: ${error.message}; expected a list such as ${EXAMPLE}`);
     throw error;
   }
-  machine.print(`Toxiproxy's API is at ${toxiproxy.url}. Ctrl-C ends it.\n`);
+  machine.print(`Toxiproxy's API is at ${toxiproxy.url}. Press Ctrl-C to stop.\n`);
   await new Promise<void>((resolve) => {
     const stopListening = machine.onInterrupt(() => {
       stopListening();
@@ -68,13 +68,13 @@ function whyNotThere(
 ): string {
   switch ((error as NodeJS.ErrnoException).code) {
     case 'EADDRINUSE':
-      return `--port: another program listens at ${port}, perhaps a Toxiproxy; --port 0 takes a free one`;
+      return `--port: port ${port} is in use, perhaps by another Toxiproxy; --port 0 picks a free port`;
     case 'EACCES':
-      return `--port: no permission to listen at ${port}, expected one above 1023`;
+      return `--port: no permission to listen on port ${port}; choose a port above 1023`;
     case 'ENOTFOUND':
     case 'EADDRNOTAVAIL':
       return `--host: found ${JSON.stringify(host)}, expected a name or an address of this machine`;
     default:
-      return `the API cannot listen at ${host}, port ${port}: ${error instanceof Error ? error.message : error}`;
+      return `the API cannot listen on ${host}, port ${port}: ${error instanceof Error ? error.message : error}`;
   }
 }

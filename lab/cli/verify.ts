@@ -9,7 +9,7 @@ export interface VerifyArguments {
   readonly json: boolean;
 }
 
-/** `kontiki verify`: every byte of directories of stopped replicas is checked. */
+/** `kontiki verify`: checks every byte in the data directories of stopped replicas. */
 export async function verifyCommand(written: VerifyArguments, machine: Machine): Promise<ExitCode> {
   const { directories, json } = written;
   return readingCommand(directories, machine, {

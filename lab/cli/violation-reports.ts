@@ -7,7 +7,7 @@ import type { LiveLine } from './live-line.ts';
 import { FileRefused, type Machine } from './machine.ts';
 import { chosenOf, type RunDrawing } from './run-drawing.ts';
 
-/** Where pages go that nobody has named: below the folder in which the command runs. */
+/** The default folder for HTML reports, relative to the working directory. */
 const FOLDER = 'kontiki-reports';
 
 interface Surroundings {
@@ -18,7 +18,10 @@ interface Surroundings {
   readonly signal: AbortSignal;
 }
 
-/** Draws the first violation of each kind, each on a page of its own, and tells where they are. */
+/**
+ * Writes an HTML report for the first violation found by each checker. Returns output lines with the paths of
+ * the reports.
+ */
 export async function reportViolations(
   results: readonly RunResult[],
   { drawing, scenarios, machine, live, signal }: Surroundings,
@@ -26,7 +29,7 @@ export async function reportViolations(
 ): Promise<string> {
   const told: string[] = [];
   for (const result of chosenOf(results, 'violations')) {
-    live.begin(`drawing ${result.scenario}, seed ${result.seed}`);
+    live.begin(`recording ${result.scenario}, seed ${result.seed}, for the HTML report`);
     const drawn = await drawing.of(result, scenarios, signal);
     live.clear();
     if (drawn === null) break;
@@ -35,11 +38,11 @@ export async function reportViolations(
       told.push(machine.keepNew(FOLDER, name, formatPage([result], drawn)));
     } catch (error) {
       if (!(error instanceof FileRefused)) throw error;
-      machine.complain(`No picture of the violation was written. ${error.message}\n`);
+      machine.complain(`Could not write the HTML report of the violation. ${error.message}\n`);
       break;
     }
   }
-  return row('drawn in', told, palette)
+  return row('HTML report', told, palette)
     .map((line) => `${line}\n`)
     .join('');
 }

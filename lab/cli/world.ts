@@ -5,7 +5,7 @@ import { replayCommand } from '../report/replay.ts';
 import { idsUpTo } from '../scenario/membership-checks.ts';
 import type { ChosenWorld, MistakenWorld, Runner } from './runner.ts';
 
-/** What was written of the world in which to run, unchecked. */
+/** The command-line options that choose between the simulator and real processes, before validation. */
 export interface WorldArguments {
   readonly world?: string | undefined;
   readonly toxiproxy?: string | undefined;
@@ -24,7 +24,7 @@ export async function chooseWorld(
       ['--toxiproxy', toxiproxy !== undefined],
       ['--replica', replica.length > 0],
     ] as const) {
-      if (given) mistakes.push(`${option}: only with --world processes; the simulated world has neither`);
+      if (given) mistakes.push(`${option}: requires --world processes`);
     }
     return mistakes.length > 0
       ? { ok: false, mistakes }
@@ -64,7 +64,9 @@ export async function chooseWorld(
       const ids = idsUpTo(cluster.replicas + cluster.spares);
       return [...builds.keys()]
         .filter((id) => !ids.includes(id))
-        .map((id) => `--replica ${id}: ${name} has no such replica, but ${ids.join(', ')}`);
+        .map(
+          (id) => `--replica ${id}: scenario ${name} has no such replica; its replicas are ${ids.join(', ')}`,
+        );
     },
     runner: async (scenario, options) => {
       const result = await runOnProcesses(scenario, { ...options, toxiproxy, builds });
@@ -79,21 +81,24 @@ async function buildMistake(path: string, build: string): Promise<string | null>
   const { mistakeInBuild } = await import('../world/processes/mistake-in-build.ts');
   const mistake = await mistakeInBuild(build);
   if (mistake === null) return null;
-  return `the build in ${path} cannot be run (${mistake}): expected one of Kontiki, with its packages installed`;
+  return `the build in ${path} cannot be run (${mistake}): expected a build of Kontiki with its dependencies installed`;
 }
 
-/** A server that answers something else, or nothing, would only be met once all processes are there. */
+/**
+ * Checks that a Toxiproxy answers at the URL. Otherwise a wrong URL would only be noticed after all processes
+ * have started.
+ */
 async function toxiproxyMistakes(url: string): Promise<string[]> {
   const found = `--toxiproxy: found ${JSON.stringify(url)}`;
   if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
-    return [`${found}, expected the address of its API, such as http://localhost:8474`];
+    return [`${found}, expected the URL of the Toxiproxy API, such as http://localhost:8474`];
   }
   try {
     const answer = await fetch(new URL('/version', url), { signal: AbortSignal.timeout(ANSWERS_WITHIN_MS) });
     const told: unknown = await answer.json();
     if (typeof told === 'object' && told !== null && 'version' in told) return [];
-    return [`${found}, where another program answers`];
+    return [`${found}, but the server there is not a Toxiproxy`];
   } catch {
-    return [`${found}, where no Toxiproxy answers: start one there, or leave the option out`];
+    return [`${found}, but no Toxiproxy answers there: start one, or omit the option`];
   }
 }

@@ -1,10 +1,11 @@
 import { formatCount } from '../report/quantities.ts';
 import type { Catch } from '../zoo/catch.ts';
 
-/** What `kontiki zoo` prints: a row for each animal, and what they come to. */
-export const zooHeading = 'animal                            caught  runs  seconds  slowest  faults  by\n';
+/** The heading of the table that `kontiki zoo` prints, with one row per mutant. */
+export const zooHeading =
+  'mutant                            caught  runs  seconds  slowest  faults  caught by\n';
 
-/** @param caught - what each search for it came to. */
+/** Formats the table row of one mutant from the results of its fuzzing campaigns. */
 export function zooRow(name: string, caught: readonly Catch[]): string {
   const hits = caught.filter(isCaught);
   const seconds = caught.map(secondsOf);
@@ -19,25 +20,28 @@ export function zooRow(name: string, caught: readonly Catch[]): string {
       .toFixed(1)
       .padStart(8),
     (faults === null ? '-' : `${faults}`).padStart(7),
-    ` ${checkers || 'nobody'}`,
+    ` ${checkers || 'none'}`,
   ].join(' ')}\n`;
 }
 
-/** @param all - the searches for each animal. */
+/** Formats the summary below the table. `all` holds the campaign results of each mutant. */
 export function zooSummary(all: readonly (readonly Catch[])[]): string {
   const searches = all.flat();
   const seconds = searches.map(secondsOf);
   const faults = all.map(faultsLeft).filter((count) => count !== null);
-  const left = faults.length === 0 ? '' : `; half of the scenarios have ${median(faults)} faults or fewer`;
+  const left = faults.length === 0 ? '' : `; the median shrunk scenario has ${median(faults)} faults`;
   return (
-    `\n${searches.filter(isCaught).length} of ${searches.length} searches caught theirs, half of them within ` +
-    `${median(seconds).toFixed(1)} s, the slowest in ${Math.max(...seconds).toFixed(1)} s${left}\n`
+    `\n${searches.filter(isCaught).length} of ${searches.length} campaigns caught their mutant; median time ` +
+    `${median(seconds).toFixed(1)} s, slowest ${Math.max(...seconds).toFixed(1)} s${left}\n`
   );
 }
 
 const isCaught = ({ checker }: Catch): boolean => checker !== null;
 const secondsOf = ({ wallMs }: Catch): number => wallMs / 1000;
-/** Only one search for each animal makes its scenario small. */
+/**
+ * Returns the number of faults in a mutant's shrunk scenario, or null. Only one campaign per mutant shrinks
+ * its scenario.
+ */
 const faultsLeft = (caught: readonly Catch[]): number | null =>
   caught.find((one) => one.faults !== null)?.faults ?? null;
 

@@ -27,15 +27,21 @@ export interface ZooArguments {
 }
 
 const SHRINK_MS = 20_000;
-/** Where this build is; copies go beside it, so that they find the same packages. */
+/**
+ * The folder of this build. Mutated copies are created next to it, so that they resolve the same
+ * dependencies.
+ */
 const build = fileURLToPath(new URL('../..', import.meta.url));
 
-/** `kontiki zoo`: plants each known bug in a copy of the build, and sees whether general search finds it. */
+/**
+ * `kontiki zoo`: plants each known bug in a copy of the build, and checks whether the general-purpose fuzzer
+ * finds it.
+ */
 export async function zooCommand(written: ZooArguments, machine: Machine): Promise<ExitCode> {
   const mistakes: string[] = [];
   const whole = (option: string, text: string): number => {
     if (!/^[1-9]\d{0,8}$/.test(text)) {
-      mistakes.push(`${option}: found ${JSON.stringify(text)}, expected a whole number from 1`);
+      mistakes.push(`${option}: found ${JSON.stringify(text)}, expected a positive integer`);
     }
     return Number(text);
   };
@@ -49,14 +55,14 @@ export async function zooCommand(written: ZooArguments, machine: Machine): Promi
       name,
       animals.map((animal) => animal.name),
     );
-    mistakes.push(`there is no animal ${name}${meant === null ? '' : `; did you mean ${meant}?`}`);
+    mistakes.push(`there is no mutant named ${name}${meant === null ? '' : `; did you mean ${meant}?`}`);
   }
   if (mistakes.length > 0) {
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. \`kontiki zoo --help\` shows how.\n`);
+    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki zoo --help\` for usage.\n`);
     return exitCode.badInput;
   }
   const asked = animals.filter(({ name }) => written.names.length === 0 || written.names.includes(name));
-  const folder = scratchFolder(join(build, '..', '.kontiki'), 'zoo-', 'copies of the program go there');
+  const folder = scratchFolder(join(build, '..', '.kontiki'), 'zoo-', 'mutated copies of the build');
   const interrupt = new AbortController();
   const stopListening = machine.onInterrupt(() => interrupt.abort());
   try {
@@ -74,7 +80,7 @@ export async function zooCommand(written: ZooArguments, machine: Machine): Promi
     });
     if (interrupt.signal.aborted) return exitCode.interrupted;
     if (survivors.length === 0) return exitCode.ok;
-    machine.print(`\n${survivors.length} got away: ${survivors.join(', ')}\n`);
+    machine.print(`\n${survivors.length} not caught in every campaign: ${survivors.join(', ')}\n`);
     return exitCode.violation;
   } finally {
     stopListening();
@@ -98,7 +104,7 @@ async function huntAll(asked: readonly Animal[], machine: Machine, hunt: Hunt): 
   const work = async (): Promise<void> => {
     for (let animal = waiting.shift(); animal !== undefined; animal = waiting.shift()) {
       if (hunt.signal.aborted) return;
-      live.update(() => `hunting; ${waiting.length} wait`);
+      live.update(() => `fuzzing mutants; ${waiting.length} waiting`);
       const into = join(hunt.folder, animal.name);
       plant(animal, build, into);
       const caught: Catch[] = [];

@@ -3,7 +3,7 @@ import type { Cli } from '../cli.ts';
 export function registerCompletion(cli: Cli): void {
   const command = cli
     .command('completion')
-    .description('Print a script that completes these commands in your shell.')
+    .description('Print a shell completion script.')
     .argument('<shell>', 'bash, zsh or fish')
     .addHelpText('after', COMPLETION_HELP)
     .action(async (shell: string) => {
@@ -13,7 +13,8 @@ export function registerCompletion(cli: Cli): void {
 }
 
 const COMPLETION_HELP = `
-Completes \`kontiki\`, where that is on the PATH (\`npm install --global\`). In the start-up file of your shell:
+Completion works when \`kontiki\` is on the PATH (\`npm install --global\`).
+Add the line for your shell to its startup file:
 
   eval "$(kontiki completion bash)"
   eval "$(kontiki completion zsh)"

@@ -4,18 +4,21 @@ import type { FuzzArguments } from '../fuzz-request.ts';
 export function registerFuzz(cli: Cli): void {
   cli
     .command('fuzz')
-    .description('Try random scenarios, and write down the smallest that breaks something.')
-    .option('--time <duration>', 'how long to try; making small what is found comes on top', '60s')
-    .option('--seed <n>', 'of the whole search (default: another one each time)')
-    .option('--jobs <n>', 'threads (default: one for each core); they change nothing of what is tried')
-    .option('--runs <n>', 'stop after so many, if the time is not over before')
-    .option('--shard <i/n>', 'one part of a search on several machines, such as 1/4')
-    .option('--out <dir>', 'where the scenarios go that break something', 'scenarios/found')
+    .description('Run random scenarios, and shrink and save those that violate a property.')
+    .option('--time <duration>', 'how long to fuzz, not counting the time spent shrinking failures', '60s')
+    .option('--seed <n>', 'seed for the whole fuzzing campaign (default: a new one each time)')
+    .option('--jobs <n>', 'number of threads (default: one per core); does not affect which scenarios run')
+    .option('--runs <n>', 'stop after this many runs, unless --time expires first')
+    .option('--shard <i/n>', 'run part i of a campaign split across n machines, such as 1/4')
+    .option('--out <dir>', 'directory for failing scenarios', 'scenarios/found')
     .option(
       '--machine <file>',
-      'try your own state machine: a module whose default export `underFaults` takes',
+      'fuzz your own state machine: a module whose default export is the options of `underFaults`',
     )
-    .option('--no-guided', 'draw each scenario anew, and grow none from those that went where none had been')
+    .option(
+      '--no-guided',
+      'generate every scenario from scratch instead of mutating those that reached new states',
+    )
     .addHelpText('after', FUZZ_HELP)
     .action(async (options: FuzzArguments) => {
       if (options.machine !== undefined) {
@@ -29,12 +32,19 @@ export function registerFuzz(cli: Cli): void {
 }
 
 const FUZZ_HELP = `
-Draws clusters of 1 to 5 replicas, clients and faults of all kinds, and runs them in the simulated world. Runs that show something new are
-kept, and new ones grow from them. Each kind of violation is reported once, with a scenario made as small as possible. Ctrl-C ends the search
-and keeps what was found.
+Generates clusters of 1 to 5 replicas with random clients and faults of every
+kind, and runs them in the simulator. Scenarios that reach new states are kept
+and mutated into further scenarios. Each kind of violation is reported once,
+with its scenario shrunk as far as possible. Ctrl-C stops fuzzing and saves the
+failures found so far.
 
   kontiki fuzz --time 10m
   kontiki fuzz --time 8m --shard 2/4 --seed 7
   kontiki fuzz --machine ./test/inventory.faults.js --time 5m
 
-Exit code: 0 nothing found, 1 a violation, 2 bad input, 3 the lab failed, 130 interrupted.`;
+Exit codes:
+  0    no violation found
+  1    violation found
+  2    invalid input
+  3    the lab itself failed
+  130  interrupted`;

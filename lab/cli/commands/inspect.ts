@@ -3,11 +3,11 @@ import type { Cli } from '../cli.ts';
 export function registerInspect(cli: Cli): void {
   cli
     .command('inspect')
-    .description('Show what is in the folders of stopped replicas.')
+    .description('Show the contents of the data directories of stopped replicas.')
     .usage('<dir...> [--group <name>] [--entries <from..to>]')
-    .argument('<directories...>', 'directories of stopped replicas; no byte of them is changed')
-    .option('--entries <from..to>', 'show these entries instead, both ends inclusive')
-    .option('--group <name>', 'of this group alone; --entries needs it where there are several')
+    .argument('<directories...>', 'data directories of stopped replicas; never modified')
+    .option('--entries <from..to>', 'print these log entries instead of the summary (both ends inclusive)')
+    .option('--group <name>', 'show only this group; required with --entries if there are several groups')
     .addHelpText('after', INSPECT_HELP)
     .action(async (directories: string[], options: { entries?: string; group?: string }) => {
       const { inspectCommand } = await import('../inspect.ts');
@@ -16,16 +16,23 @@ export function registerInspect(cli: Cli): void {
 }
 
 const INSPECT_HELP = `
-For each folder: whose it is; for each group term and vote, where the log begins and ends, blocks and snapshots; then
-what is damaged, with shard, block and entries. Of a directory that a RaftHost had also what was put aside, and what
-is left of groups that were removed. --entries shows the entries themselves: commands as the value that the
-default codec packed, as JSON, or as hex. Long ones are cut short.
+For each directory, prints the replica's identity. For each group, prints the
+term and vote, the range of the log, and its blocks and snapshots. Then lists
+any damage (corrupt or missing data) by shard, block and entries. For the
+directory of a RaftHost, also lists quarantined logs and the leftovers of
+removed groups.
+
+--entries prints the entries themselves. A command is decoded with the default
+codec, or else shown as JSON or hex. Long commands are truncated.
 
   kontiki inspect data/n1 data/n2
   kontiki inspect data/n1 --entries 100..120 --group orders
 
-The replicas must be stopped. A LevelDB (backend level) is read from a copy, made in the temporary folder: TMPDIR
-says where that is.
+The replicas must be stopped. A LevelDB (backend level) is read from a copy in
+the temporary directory; set TMPDIR to choose another location.
 
-Exit code: 0 shown, damaged or not (\`kontiki verify\` tells by its code), 2 a directory cannot be inspected, 3 the
-disk failed, 130 interrupted.`;
+Exit codes:
+  0    inspected, whether damaged or not (\`kontiki verify\` exits 1 on damage)
+  2    a directory cannot be inspected
+  3    disk error
+  130  interrupted`;

@@ -1,4 +1,4 @@
-/** Reads an option that may be given more than once. */
+/** Collects the values of a command-line option that may be given more than once. */
 export function listed(text: string, before: readonly string[] = []): string[] {
   return [...before, text];
 }

@@ -5,16 +5,16 @@ import type { Runner } from '../runner.ts';
 export function registerParity(cli: Cli): void {
   cli
     .command('parity')
-    .description('Run scenarios in the simulated world and on real processes, and compare what came of them.')
+    .description('Run scenarios in the simulator and on real processes, and compare the results.')
     .usage('<scenarios...> [options]')
-    .argument('[scenarios...]', 'files (YAML), or names that `kontiki list` shows')
-    .option('--seed <n>', 'for both worlds (default: 1)')
-    .option('--longest <minutes>', 'skip scenarios that last longer', '2m')
-    .option('--toxiproxy <url>', 'use a Toxiproxy that runs already, by its API')
+    .argument('[scenarios...]', 'YAML files, or names from `kontiki list`')
+    .option('--seed <n>', 'seed for both runs (default: 1)')
+    .option('--longest <minutes>', 'skip scenarios that last longer than this', '2m')
+    .option('--toxiproxy <url>', 'API URL of a running Toxiproxy to use')
     .addHelpText(
       'after',
-      '\nExit code: 0 both worlds agree, 1 some verdict differs, 2 bad input, 3 the lab failed, 4 the machine was too busy to compare ' +
-        'them, 130 interrupted.',
+      '\nExit codes:\n  0    the verdicts agree\n  1    a verdict differs\n  2    invalid input\n  3    the lab itself failed\n' +
+        '  4    the machine was too busy for a comparison\n  130  interrupted',
     )
     .action(async (words: string[], options: ParityArguments) => {
       const { parityCommand } = await import('../parity.ts');

@@ -6,29 +6,33 @@ import { listed } from './listed.ts';
 export function registerRun(cli: Cli): void {
   cli
     .command('run')
-    .description('Run scenarios: clusters, faults, and what must hold.')
+    .description('Run scenarios: inject faults into a cluster and check safety and expectations.')
     .usage('<scenarios...> [options]')
-    .argument('[scenarios...]', 'files (YAML), or names that `kontiki list` shows')
-    .option('--seed <n>', 'the first seed (default: 1); the same seed gives the same run')
-    .option('--runs <n>', 'how many consecutive seeds to run (default: 1)')
-    .option('--jobs <n>', 'how many runs at a time (default: one for each core); they change no result')
-    .option('--json <file>', 'also write the results as JSON; - prints them, and nothing else')
+    .argument('[scenarios...]', 'YAML files, or names from `kontiki list`')
+    .option('--seed <n>', 'first seed (default: 1); the same seed gives the same run')
+    .option('--runs <n>', 'number of consecutive seeds to run (default: 1)')
+    .option('--jobs <n>', 'number of parallel runs (default: one per core); does not affect the results')
+    .option('--json <file>', 'also write the results as JSON; with -, print only the JSON to stdout')
     .option('--junit <file>', 'also write the results as JUnit XML, for CI servers')
-    .option('--report <file>', 'also write a page (HTML) that draws the run which tells most')
-    .option('--no-report', 'draw nothing; else violations are, in kontiki-reports/')
-    .option('--world <name>', 'where: simulated (default), or processes, disks and sockets of this machine')
-    .option('--toxiproxy <url>', 'with processes: use a Toxiproxy that runs already, by its API')
+    .option('--report <file>', 'also write an HTML report with a timeline of the worst run')
+    .option('--no-report', 'write no HTML reports (by default, violations are reported in kontiki-reports/)')
+    .option(
+      '--world <name>',
+      'where to run: simulated (default), or processes (real processes, disks and sockets on this machine)',
+    )
+    .option('--toxiproxy <url>', 'with --world processes: API URL of a running Toxiproxy to use')
     .option(
       '--replica <id=folder>',
-      'with processes: a replica runs another build; given again, that one after it was closed',
+      'with --world processes: run this replica from another build; repeat for the same id to switch builds when it restarts after a `close` fault',
       listed,
     )
     .addHelpText(
       'after',
-      '\nExit code: 0 all held, 1 violation, 2 bad input, 3 the lab failed, 130 interrupted. With processes, 4: the machine was too ' +
-        'busy for bounds of time, and the rest held.',
+      '\nExit codes:\n  0    all runs passed\n  1    violation, or an inconclusive run\n  2    invalid input\n  3    the lab itself failed\n' +
+        '  4    with --world processes: the machine was too busy to check time bounds,\n       and all other checks passed\n  130  interrupted',
     )
-    // Unknown options come along as words, so that they are reported together with all other mistakes.
+    // Unknown options are passed on as positional arguments, so that they are reported together with all
+    // other validation problems.
     .allowUnknownOption()
     .action(async (words: string[], options: Omit<RunArguments, 'words'>) => {
       const { runCommand } = await import('../run.ts');

@@ -3,8 +3,8 @@ import type { Cli } from '../cli.ts';
 export function registerSchema(cli: Cli): void {
   cli
     .command('schema')
-    .description('Print the JSON Schema of scenario files.')
-    .option('--markdown', 'a page for people instead: every setting, with examples')
+    .description('Print the JSON Schema for scenario files.')
+    .option('--markdown', 'print a Markdown reference of every setting instead, with examples')
     .action(async (options: { markdown?: true }) => {
       const { schemaCommand } = await import('../schema.ts');
       cli.exitWith(schemaCommand(options, cli.machine));

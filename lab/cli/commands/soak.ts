@@ -4,11 +4,9 @@ import type { SoakArguments } from '../soak.ts';
 export function registerSoak(cli: Cli): void {
   cli
     .command('soak')
-    .description(
-      'Strike a cluster of real processes with faults by chance, for long, and watch what it takes.',
-    )
-    .option('--time <duration>', 'how long, such as 30s, 10m or 8h', '10m')
-    .option('--seed <n>', 'of which faults come when', '1')
+    .description('Inject random faults into real processes over a long period, and track their resource use.')
+    .option('--time <duration>', 'how long to run, such as 30s, 10m or 8h', '10m')
+    .option('--seed <n>', 'seed for the choice and timing of faults', '1')
     .addHelpText('after', SOAK_HELP)
     .action(async (options: SoakArguments) => {
       const { soakCommand } = await import('../soak.ts');
@@ -17,9 +15,16 @@ export function registerSoak(cli: Cli): void {
 }
 
 const SOAK_HELP = `
-Three replicas under load, each a process with its own disk, links through proxies, and a fault every few seconds. At the end, or
-after Ctrl-C, all that they did is judged, and a table shows memory, open files and disk of each over time. Takes little of the
-machine, and needs it to have some to spare.
+Runs three replicas under load, each in its own process with its own data
+directory, connected through proxies, and injects a fault every few seconds.
+At the end, or after Ctrl-C, checks the recorded history and prints each
+replica's memory, open files and disk use over time. The load is light, but the
+machine needs some spare capacity.
 
-Exit code: 0 all held, 1 a violation or something that grows, 2 bad input, 3 the lab failed, 4 the machine was too busy for bounds of time,
-and the rest held, 130 interrupted before the first fault.`;
+Exit codes:
+  0    all checks passed
+  1    violation, or growing resource use
+  2    invalid input
+  3    the lab itself failed
+  4    the machine was too busy to check time bounds; all other checks passed
+  130  interrupted before the first fault`;

@@ -4,15 +4,20 @@ import type { ZooArguments } from '../zoo.ts';
 export function registerZoo(cli: Cli): void {
   cli
     .command('zoo')
-    .description('Plant known bugs in copies of this build, and see whether `fuzz` finds them.')
-    .argument('[animals...]', 'which ones (default: all)')
-    .option('--campaigns <n>', 'searches for each, with seeds of their own', '5')
-    .option('--time <seconds>', 'for each search', '60s')
-    .option('--seed <n>', 'of the first search', '1')
-    .option('--jobs <n>', 'animals at a time', '1')
-    .option('--no-guided', 'as in `kontiki fuzz`')
-    .option('--no-shrink', 'leave the scenario that caught it as it was found')
-    .addHelpText('after', '\nExit code: 0 all were caught, 1 some got away, 2 bad input, 130 interrupted.')
+    .description(
+      'Mutation testing: plant known bugs in copies of this build, and check that `fuzz` finds them.',
+    )
+    .argument('[mutants...]', 'names of the mutants (known bugs) to test (default: all)')
+    .option('--campaigns <n>', 'number of fuzzing campaigns per mutant, each with its own seed', '5')
+    .option('--time <seconds>', 'time limit of each campaign', '60s')
+    .option('--seed <n>', 'seed of the first campaign', '1')
+    .option('--jobs <n>', 'number of mutants to test in parallel', '1')
+    .option('--no-guided', 'generate every scenario from scratch, as in `kontiki fuzz`')
+    .option('--no-shrink', 'do not shrink the scenario that caught a mutant')
+    .addHelpText(
+      'after',
+      '\nExit codes:\n  0    every campaign caught its mutant\n  1    a mutant survived a campaign\n  2    invalid input\n  130  interrupted',
+    )
     .action(async (names: string[], options: Omit<ZooArguments, 'names'>) => {
       const { zooCommand } = await import('../zoo.ts');
       cli.exitWith(await zooCommand({ names, ...options }, cli.machine));

@@ -5,35 +5,35 @@ import { encodeSessionRecord } from '../../../src/node/sessions/session-record.t
 
 const pack = (value: unknown): Uint8Array => msgpackCodec().encode(value);
 
-describe('a command', () => {
+describe('formatCommand', () => {
   it.each([
     ['a number', pack(49), '49'],
     ['text', pack('two'), '"two"'],
     ['null', pack(null), 'null'],
     ['an object', pack({ put: ['a', 1.5, true, { b: null }] }), '{"put":["a",1.5,true,{"b":null}]}'],
-    ['JSON text of another codec', Buffer.from('{ "put": "a" }'), '{"put":"a"}'],
-    ['other bytes', Buffer.from([0xff, 0x00, 0xc1]), '0xff00c1'],
-    ['text of another codec', Buffer.from('put a 1'), '0x70757420612031'],
-    ['no bytes', new Uint8Array(0), '0x'],
+    ['JSON text from another codec', Buffer.from('{ "put": "a" }'), '{"put":"a"}'],
+    ['arbitrary bytes', Buffer.from([0xff, 0x00, 0xc1]), '0xff00c1'],
+    ['plain text from another codec', Buffer.from('put a 1'), '0x70757420612031'],
+    ['an empty payload', new Uint8Array(0), '0x'],
     [
-      'a value that JSON has no word for',
+      'a value that JSON cannot represent',
       pack(new Set([1])),
       `0x${Buffer.from(pack(new Set([1]))).toString('hex')}`,
     ],
-    ['a value and something after it', Buffer.concat([pack('two'), Buffer.from([1])]), '0xa374776f01'],
-  ])('that is %s is shown as such', (_, bytes, shown) => {
+    ['a value followed by extra bytes', Buffer.concat([pack('two'), Buffer.from([1])]), '0xa374776f01'],
+  ])('formats %s', (_, bytes, shown) => {
     expect(formatCommand(bytes)).toBe(shown);
   });
 
-  it('that is long is cut short, as text and as hex', () => {
+  it('truncates a long command, both as text and as hex', () => {
     expect(formatCommand(pack('x'.repeat(1000)))).toBe(`"${'x'.repeat(199)}... and 802 more`);
-    expect(formatCommand(Buffer.alloc(1000, 0xc1))).toBe(`0x${'c1'.repeat(64)}... and 936 bytes more`);
-    expect(formatCommand(pack('x'.repeat(100_000)))).toMatch(/^0x.{128}\.\.\. and 99,941 bytes more$/);
+    expect(formatCommand(Buffer.alloc(1000, 0xc1))).toBe(`0x${'c1'.repeat(64)}... and 936 more bytes`);
+    expect(formatCommand(pack('x'.repeat(100_000)))).toMatch(/^0x.{128}\.\.\. and 99,941 more bytes$/);
     expect(formatCommand(Buffer.alloc(60_000, 0x91))).toMatch(/^0x(91){64}\.\.\. /);
   });
 });
 
-it('a command in a session is shown with its place there', () => {
+it('a session entry is shown with its session id and sequence number', () => {
   const payload = encodeSessionRecord(
     {
       kind: 'command',

@@ -6,7 +6,7 @@ import { exitCode } from '../../../lab/cli/exit-code.ts';
 import { runProgram } from '../../../lab/cli/program.ts';
 import { temporaryFolder, testMachine } from './test-machine.ts';
 
-const noRunner = () => Promise.reject(new Error('no scenario is run'));
+const noRunner = () => Promise.reject(new Error('this test must not run a scenario'));
 
 async function kontiki(...words: string[]) {
   const machine = testMachine();
@@ -14,7 +14,7 @@ async function kontiki(...words: string[]) {
   return { code, printed: machine.printed.join(''), complained: machine.complained.join('') };
 }
 
-it('refuses whatever it cannot read, all of it at once', async () => {
+it('fuzz reports all invalid options at once', async () => {
   const { code, complained } = await kontiki(
     'fuzz',
     '--time',
@@ -28,23 +28,23 @@ it('refuses whatever it cannot read, all of it at once', async () => {
   );
   expect(code).toBe(exitCode.badInput);
   expect(complained).toContain('--time: found "soon", expected a duration');
-  expect(complained).toContain('--seed: found "x", expected a whole number');
-  expect(complained).toContain('--jobs: found "0", expected a whole number from 1');
-  expect(complained).toContain('--shard: found "3/2", expected which of how many');
+  expect(complained).toContain('--seed: found "x", expected an integer');
+  expect(complained).toContain('--jobs: found "0", expected an integer from 1');
+  expect(complained).toContain('--shard: found "3/2", expected <part>/<total>');
 });
 
-it('tries scenarios by chance, and says what struck and how to do it again', async () => {
+it('fuzz runs random scenarios, and prints the injected faults and the command to repeat the campaign', async () => {
   const out = join(temporaryFolder(), 'found');
   const { code, printed } = await kontiki('fuzz', '--runs', '16', '--seed', '5', '--jobs', '1', '--out', out);
   expect(printed).toMatch(
-    /^16 runs, .* of virtual time, \d+ pictures .*, 0 kinds of violation; struck: \d+ /,
+    /^16 runs, .* of virtual time, \d+ coverage signatures .*, 0 kinds of violation; faults injected: \d+ /,
   );
   expect(printed).toContain('kontiki fuzz --seed 5 --runs 16');
   expect(code).toBe(exitCode.ok);
   expect(() => readdirSync(out)).toThrow();
 });
 
-it('tries a state machine of the user’s own', async () => {
+it('fuzz --machine finds a non-deterministic state machine, and refuses a missing module', async () => {
   const folder = temporaryFolder();
   const file = join(folder, 'counter.mjs');
   const fastCheck = fileURLToPath(import.meta.resolve('fast-check'));
@@ -62,7 +62,7 @@ it('tries a state machine of the user’s own', async () => {
   expect(other.complained).toContain('expected a module whose default export');
 });
 
-it('says all along how far it has tried a state machine', async () => {
+it('fuzz --machine prints progress while it runs', async () => {
   const file = join(temporaryFolder(), 'counter.mjs');
   const fastCheck = fileURLToPath(import.meta.resolve('fast-check'));
   writeFileSync(
@@ -75,10 +75,12 @@ it('says all along how far it has tried a state machine', async () => {
   machine.now = () => (machine.nowMs += 10_000);
   const code = await runProgram(['fuzz', '--machine', file, '--time', '2s'], machine, noRunner);
   expect(code).toBe(exitCode.ok);
-  expect(machine.complained.at(-1)).toMatch(/^tried for \d+\.0 s so far, started anew [\d,]+ times\n$/);
+  expect(machine.complained.at(-1)).toMatch(
+    /^fuzzing for \d+\.0 s so far, [\d,]+ state machine instances created\n$/,
+  );
 });
 
-it('says what is wrong with the options of a state machine, as with its own', async () => {
+it('fuzz --machine reports invalid options in the module as invalid input', async () => {
   const file = join(temporaryFolder(), 'options.mjs');
   const arbitrary = '{ generate() {} }';
   writeFileSync(file, `export default { stateMachine: () => ({}), commands: ${arbitrary}, replicas: 99 };`);
@@ -89,7 +91,7 @@ it('says what is wrong with the options of a state machine, as with its own', as
   ]);
 });
 
-it('steps through a run, from one moment to another', async () => {
+it('replay prints the events between --from and --until, and refuses invalid arguments', async () => {
   const file = join(temporaryFolder(), 'crash.yaml');
   writeFileSync(file, 'duration: 4s\ntimeline:\n  - {at: 1s, for: 2s, crash: leader}\n');
   const { code, printed } = await kontiki('replay', file, '--seed', '3', '--from', '1s', '--until', '4.5s');
@@ -102,10 +104,10 @@ it('steps through a run, from one moment to another', async () => {
   expect(printed.trimEnd().split('\n').at(-1)).toMatch(/^n\d \w+ term=/);
   const refused = await kontiki('replay', join(file, 'x'), '--from', 'now');
   expect(refused.code).toBe(exitCode.badInput);
-  expect(refused.complained).toMatch(/there is no such file[\s\S]*--from: found "now"/);
+  expect(refused.complained).toMatch(/no such file[\s\S]*--from: found "now"/);
 });
 
-it('refuses to step through a run from one moment to an earlier one, or to the same', async () => {
+it('replay refuses an --until that is not later than --from', async () => {
   const from5s = ['replay', 'baseline', '--from', '5s'];
   for (const until of ['2s', '5000ms']) {
     const { code, printed, complained } = await kontiki(...from5s, '--until', until);

@@ -18,7 +18,7 @@ const project = [
 const dependencyIn = (folder: string): string =>
   JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).dependencies.kontiki;
 
-it('writes a project into a folder that it makes, with the commands that start and test it', () => {
+it('init creates the directory, and writes a project with start and test scripts', () => {
   const folder = join(temporaryFolder(), 'new', 'my theatre');
   const machine = testMachine();
   expect(initCommand(folder, machine)).toBe(0);
@@ -26,7 +26,7 @@ it('writes a project into a folder that it makes, with the commands that start a
   expect(readFileSync(join(folder, 'server.mjs'), 'utf8')).toContain("group: 'my-theatre'");
   expect(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).scripts.test).toBe('node --test');
   expect(machine.printed.join('')).toContain('npm install --ignore-scripts');
-  // Nobody asked npm for this Kontiki: it is a checkout.
+  // No package.json depends on Kontiki here, so the project refers to this checkout.
   expect(readdirSync(join(folder, dependencyIn(folder).replace('file:', '')))).toContain('lab');
 });
 
@@ -35,18 +35,21 @@ it.each([
   ['file:../packed', 'file:../../packed', []],
   ['^9.0.0', '^9.0.0', []],
   ['git+https://example.org/kontiki.git', 'git+https://example.org/kontiki.git', []],
-])('asks npm for the Kontiki that %s asked for, from where the project is', (asked, expected, copied) => {
-  const above = temporaryFolder();
-  for (const folder of ['packed', 'first']) mkdirSync(join(above, folder));
-  writeFileSync(join(above, 'packed', 'kontiki-9.tgz'), 'packed');
-  writeFileSync(join(above, 'first', 'package.json'), JSON.stringify({ dependencies: { kontiki: asked } }));
-  const folder = join(above, 'first', 'counters');
-  expect(initCommand(folder, testMachine())).toBe(0);
-  expect(dependencyIn(folder)).toBe(expected);
-  expect(readdirSync(folder).filter((file) => !project.includes(file))).toEqual(copied);
-});
+])(
+  'init derives the dependency of the new project from the enclosing dependency %s',
+  (asked, expected, copied) => {
+    const above = temporaryFolder();
+    for (const folder of ['packed', 'first']) mkdirSync(join(above, folder));
+    writeFileSync(join(above, 'packed', 'kontiki-9.tgz'), 'packed');
+    writeFileSync(join(above, 'first', 'package.json'), JSON.stringify({ dependencies: { kontiki: asked } }));
+    const folder = join(above, 'first', 'counters');
+    expect(initCommand(folder, testMachine())).toBe(0);
+    expect(dependencyIn(folder)).toBe(expected);
+    expect(readdirSync(folder).filter((file) => !project.includes(file))).toEqual(copied);
+  },
+);
 
-it('leaves a package.json as it is, and says nothing of installing where kontiki is installed', () => {
+it('init leaves an existing package.json unchanged, and omits the install step if kontiki is installed', () => {
   const folder = temporaryFolder();
   mkdirSync(join(folder, 'node_modules', 'kontiki'), { recursive: true });
   writeFileSync(join(folder, 'node_modules', 'kontiki', 'index.js'), '');
@@ -57,16 +60,16 @@ it('leaves a package.json as it is, and says nothing of installing where kontiki
   expect(machine.printed.join('')).not.toMatch(/cannot import kontiki|npm install/);
 });
 
-it('writes over nothing, and nothing at all where a file is there already', () => {
+it('init writes nothing if one of the project files already exists', () => {
   const folder = temporaryFolder();
   writeFileSync(join(folder, 'server.mjs'), 'mine');
   const machine = testMachine();
   expect(initCommand(folder, machine)).toBe(2);
-  expect(machine.complained.join('')).toContain('has server.mjs already. Nothing was written');
+  expect(machine.complained.join('')).toContain('already contains server.mjs. Nothing was written');
   expect(readdirSync(folder)).toEqual(['server.mjs']);
 });
 
-it('tells why a folder cannot be made', () => {
+it('init reports why the directory cannot be created', () => {
   const file = join(temporaryFolder(), 'file');
   writeFileSync(file, '');
   const machine = testMachine();

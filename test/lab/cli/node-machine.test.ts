@@ -5,7 +5,7 @@ import { FileRefused } from '../../../lab/cli/machine.ts';
 import { nodeMachine, showsColour } from '../../../lab/cli/node-machine.ts';
 import { temporaryFolder } from './test-machine.ts';
 
-describe('colour', () => {
+describe('colour support is detected for', () => {
   it.each([
     ['a terminal', true, {}, true],
     ['a pipe', false, {}, false],
@@ -20,10 +20,10 @@ describe('colour', () => {
   });
 });
 
-describe('a prepared file', () => {
+describe('prepareFile', () => {
   const { prepareFile } = nodeMachine();
 
-  it('replaces what is there only when it is complete', () => {
+  it('replaces an existing file only on commit', () => {
     const folder = temporaryFolder();
     const path = join(folder, 'a.json');
     writeFileSync(path, 'old');
@@ -35,7 +35,7 @@ describe('a prepared file', () => {
     expect(readdirSync(folder)).toEqual(['a.json']);
   });
 
-  it('that is abandoned leaves no trace', () => {
+  it('leaves no file behind when abandoned', () => {
     const folder = temporaryFolder();
     const prepared = prepareFile(join(folder, 'a.json'));
     prepared.abandon();
@@ -43,7 +43,7 @@ describe('a prepared file', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('that cannot be put in place is refused, and leaves no trace when abandoned', () => {
+  it('refuses a commit that cannot replace the target, and leaves no temporary file', () => {
     const folder = temporaryFolder();
     const path = join(folder, 'a.json');
     const prepared = prepareFile(path);
@@ -54,7 +54,7 @@ describe('a prepared file', () => {
     expect(readdirSync(path)).toEqual([]);
   });
 
-  it('may be a device, which is written in place', () => {
+  it('writes to a device in place', () => {
     const prepared = prepareFile('/dev/null');
     prepared.commit('text');
     prepared.abandon();
@@ -63,22 +63,22 @@ describe('a prepared file', () => {
 
   it.each([
     [
-      'in a folder that is not there',
+      'a path in a missing directory',
       'none/a.json',
-      /none\/a\.json: there is no folder .*none; make it first$/,
+      /none\/a\.json: the directory .*none does not exist; create it first$/,
     ],
-    ['below a file', 'file/a.json', /file\/a\.json: .*file is not a folder$/],
-    ['that is a folder', '.', /: found a folder, expected a file to write$/],
-  ])('%s is refused', (_, path, message) => {
+    ['a path below a file', 'file/a.json', /file\/a\.json: .*file is not a directory$/],
+    ['a path that is a directory', '.', /: found a directory, expected a file to write$/],
+  ])('refuses %s', (_, path, message) => {
     const folder = temporaryFolder();
     writeFileSync(join(folder, 'file'), '');
     expect(() => prepareFile(join(folder, path))).toThrow(message);
   });
 });
 
-describe('a signal to end', () => {
+describe('onInterrupt', () => {
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  it.each(signals)('%s is heard once, and not at all after listening has stopped', (signal) => {
+  it.each(signals)('calls back once on %s, and not after the listener is removed', (signal) => {
     const listeners = () => signals.map((name) => process.listenerCount(name));
     const before = listeners();
     const heard: number[] = [];
@@ -88,15 +88,15 @@ describe('a signal to end', () => {
     stop();
     process.emit(signal);
     expect(heard).toEqual([1]);
-    // A second one must find nobody, so that it ends the process.
+    // No listener may remain, so that a second signal kills the process.
     expect(listeners()).toEqual(before);
   });
 });
 
-describe('a file to keep', () => {
+describe('writing a new file', () => {
   const { keepNew } = nodeMachine();
 
-  it('never takes the place of another', () => {
+  it('appends a number instead of overwriting an existing file', () => {
     const folder = join(temporaryFolder(), 'reports');
     expect(['a', 'b', 'c'].map((text) => keepNew(folder, 'run.html', text))).toEqual([
       join(folder, 'run.html'),
@@ -106,7 +106,7 @@ describe('a file to keep', () => {
     expect(readFileSync(join(folder, 'run.html'), 'utf8')).toBe('a');
   });
 
-  it('is refused where its folder is a file', () => {
+  it('is refused if the folder is a file', () => {
     const folder = join(temporaryFolder(), 'reports');
     writeFileSync(folder, '');
     expect(() => keepNew(folder, 'run.html', '')).toThrow(FileRefused);

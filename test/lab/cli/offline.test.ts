@@ -18,7 +18,7 @@ import { type TestMachine, temporaryFolder, testMachine } from './test-machine.t
 
 const doors = doorsOn(nodeDisk());
 const noRunner = async (): Promise<never> => {
-  throw new Error('nothing is to be run');
+  throw new Error('this test must not run a scenario');
 };
 
 async function kontiki(
@@ -39,7 +39,7 @@ function backupFile(): { folder: string; file: string } {
 const two = ['--member', 'm1=10.0.0.1:7001', '--member', 'm2=[::1]:7001'];
 
 describe('kontiki restore', () => {
-  it('makes the members, and says which, where, and how to go on', async () => {
+  it('creates the member directories, and prints them with instructions for starting', async () => {
     const { folder, file } = backupFile();
     const out = join(folder, 'new');
     const { code, out: printed, err, machine } = await kontiki('restore', file, '--out', out, ...two);
@@ -47,13 +47,13 @@ describe('kontiki restore', () => {
     const { identity, content } = await openReplica(doors, join(out, 'm2'), { id: 'm2' });
     expect(content).toBe('the state');
     expect(printed).toContain(`Restored the state after entry 42 (term 7) of cluster ${CLUSTER}, 9 bytes.`);
-    expect(printed).toContain(`Cluster ${identity.clusterId} is made.`);
+    expect(printed).toContain(`Created cluster ${identity.clusterId}.`);
     expect(printed).toContain(`m2  at [::1]:7001  ${out}/m2  (incarnation ${identity.incarnation})`);
     expect(printed).toContain("fileStorage({ directory, backend: 'files' })");
     expect(machine.listening()).toBe(false);
   });
 
-  it('takes the backend and the shards that the members will be started with', async () => {
+  it('accepts the backend and shard count of the new members', async () => {
     const { folder, file } = backupFile();
     const out = join(folder, 'new');
     const settings = ['--backend', 'level', '--shards', '4'];
@@ -65,7 +65,7 @@ describe('kontiki restore', () => {
     ).toBe('the state');
   });
 
-  it('refuses all mistakes in its arguments together, and makes nothing', async () => {
+  it('reports all invalid arguments together, and creates nothing', async () => {
     const { folder, file } = backupFile();
     const wrong = ['--member', 'm1', '--member', 'm2=nowhere', '--member', 'm3=a:0', '--shards', 'x'];
     const out = join(folder, 'new');
@@ -74,10 +74,10 @@ describe('kontiki restore', () => {
     for (const mistake of [
       '--member: found "m1", expected <id>=<host:port>',
       '--member m2: "nowhere" is no address',
-      '--member m3: others cannot reach port 0',
+      '--member m3: port 0 is not reachable by other members',
       '--backend: found "rocks", expected files or level',
       '--shards: found "x", expected 1 to 64',
-      'Nothing was made. `kontiki restore --help` shows how.',
+      'Nothing was created. See `kontiki restore --help` for usage.',
     ])
       expect(err).toContain(mistake);
     expect(readdirSync(folder)).toEqual(['monday.backup']);
@@ -93,14 +93,14 @@ describe('kontiki restore', () => {
     [['recover', 'none', '--out', 'o', ...two], 'none is no directory of a replica'],
     [['recover', 'none', '--out', 'o', '--member', 'x'], 'expected <id>=<host:port>'],
     [['recover', 'none', '--out', 'o', '--force', ...two], "unknown option '--force'"],
-  ])('%j is refused with 2', async (words, message) => {
+  ])('%j is refused with exit code 2', async (words, message) => {
     const { code, out, err } = await kontiki(...words);
     expect(code).toBe(2);
     expect(out).toBe('');
     expect(err).toContain(message);
   });
 
-  it('refuses a target that is there', async () => {
+  it('refuses an output directory that is not empty', async () => {
     const { folder, file } = backupFile();
     mkdirSync(join(folder, 'new'));
     writeFileSync(join(folder, 'new', 'precious'), '');
@@ -110,19 +110,16 @@ describe('kontiki restore', () => {
     expect(readdirSync(folder).sort()).toEqual(['monday.backup', 'new']);
   });
 
-  it.each(['restore', 'recover', 'adopt'])(
-    '%s has a help that shows how, and the exit codes',
-    async (command) => {
-      const { code, out } = await kontiki(command, '--help');
-      expect(code).toBe(0);
-      expect(out).toContain('Exit code: 0 done, 2 refused, 3 the disk failed');
-      expect(out).toContain(`kontiki ${command} `);
-    },
-  );
+  it.each(['restore', 'recover', 'adopt'])('the help of %s shows usage and exit codes', async (command) => {
+    const { code, out } = await kontiki(command, '--help');
+    expect(code).toBe(0);
+    expect(out).toContain('0    done\n  2    refused\n  3    disk error');
+    expect(out).toContain(`kontiki ${command} `);
+  });
 });
 
 describe('kontiki adopt', () => {
-  it('puts a restored group beside others, and inspect tells what is whose', async () => {
+  it('adds a restored group to a directory with other groups, and inspect lists each log with its group', async () => {
     const folder = temporaryFolder();
     const [file, data, made] = ['orders.backup', 'data', 'new'].map((name) => join(folder, name)) as [
       string,
@@ -154,12 +151,12 @@ describe('kontiki adopt', () => {
 
     const { code, out, err } = await kontiki(...words, '--replace');
     expect({ code, err }).toEqual({ code: 0, err: '' });
-    expect(out).toContain('holds group orders of cluster');
+    expect(out).toContain('now holds group orders of cluster');
     expect(readdirSync(made)).toEqual(['m2']);
     const { out: all } = await kontiki('inspect', data);
     expect(all).toContain('group users (shard 0): clean');
     expect(all).toContain('group orders, in log orders.2 (shard 0): clean');
-    expect(all).toContain('log orders (shard 0): what is left of group orders, which was removed');
+    expect(all).toContain('log orders (shard 0): leftover of the removed group orders');
     const { out: one } = await kontiki('inspect', data, '--group', 'users');
     expect(one).toContain('group users');
     expect(one).not.toContain('orders');
@@ -170,7 +167,7 @@ describe('kontiki adopt', () => {
 });
 
 describe('kontiki recover', () => {
-  /** Directories of n1 and n2, whose logs part; that of n3 is damaged. */
+  /** Creates the directories of n1 and n2, whose logs diverge, and a damaged directory of n3. */
   async function survivors(): Promise<{ folder: string; words: string[] }> {
     const folder = temporaryFolder();
     const of = (id: string): string => join(folder, id);
@@ -182,7 +179,7 @@ describe('kontiki recover', () => {
     return { folder, words: ['recover', of('n1'), of('n2'), of('n3'), '--out', of('new'), ...two] };
   }
 
-  it('gives its account, changes nothing, and ends with 4; with the phrase it goes on', async () => {
+  it('prints a report and exits with 4 until given the confirmation phrase, then creates the cluster', async () => {
     const { folder, words } = await survivors();
     const told = await kontiki(...words);
     expect({ code: told.code, err: told.err }).toEqual({ code: 4, err: '' });
@@ -190,16 +187,16 @@ describe('kontiki recover', () => {
     for (const line of [
       `Recovery of cluster ${CLUSTER}, group default.`,
       `${folder}/n2: n2, incarnation `,
-      'term 4, voted for n2; log from 1 to 5, its last entry of term 3',
-      'snapshot of entry 2 (term 1), 14 bytes',
-      `damaged, and left out: ${folder}/n3: shard 0, group default: the floor file is damaged`,
-      `${folder}/n2 is chosen. Its log reaches the end of every snapshot found here`,
-      '5 of term 3, is the latest',
+      'term 4, voted for n2; log from 1 to 5, last entry in term 3',
+      'snapshot at entry 2 (term 1), 14 bytes',
+      `damaged, so not used: ${folder}/n3: shard 0, group default: the floor file is damaged`,
+      `${folder}/n2 is chosen. Its log reaches the index of every snapshot found`,
+      '5 in term 3, is the most up to date',
       'It does not hold everything that the others hold; see below.',
-      'compare 5 with the last raft_commit_index',
-      `- Entries 4 to 4 (last of term 2) of ${folder}/n1. The chosen log has other entries`,
+      'compare 5 with the highest raft_commit_index',
+      `- Entries 4 to 4 (the last in term 2) of ${folder}/n1. The chosen log has different entries`,
       `recover from ${folder}/n1 alone`,
-      `- What ${folder}/n3 alone holds: it is damaged. Keep it.`,
+      `- Entries that only ${folder}/n3 holds, because it is damaged. Keep that directory.`,
       '- 3 entries after entry 2, up to 5.',
       'OutcomeUnknown may be applied.',
       'Nothing was changed.',
@@ -209,18 +206,20 @@ describe('kontiki recover', () => {
 
     const wrong = await kontiki(...words, '--confirm', 'yes');
     expect(wrong.code).toBe(4);
-    expect(wrong.out).toContain('--confirm yes is not the phrase of this account. Nothing was changed.');
+    expect(wrong.out).toContain(
+      '--confirm yes does not match the confirmation phrase of this report. Nothing was changed.',
+    );
     expect(readdirSync(folder).sort()).toEqual(['n1', 'n2', 'n3']);
 
     const done = await kontiki(...words, '--confirm', phrase);
     expect({ code: done.code, err: done.err }).toEqual({ code: 0, err: '' });
     const found = await openReplica(doors, join(folder, 'new', 'm1'), { id: 'm1' });
     expect(found).toMatchObject({ content: 'the state at 2', recovered: { lastIndex: 5 } });
-    expect(done.out).toContain(`Cluster ${found.identity.clusterId} is made.`);
+    expect(done.out).toContain(`Created cluster ${found.identity.clusterId}.`);
     expect(done.out).toContain('What may be lost');
   });
 
-  it('refuses a directory that a replica runs on', async () => {
+  it('refuses a directory that a running replica uses', async () => {
     const { folder, words } = await survivors();
     const instance = await fileStorage({ directory: join(folder, 'n2') }).open({ id: 'n2' });
     try {
@@ -233,8 +232,8 @@ describe('kontiki recover', () => {
   });
 });
 
-describe('a command that makes directories', () => {
-  it('ends with 130 on Ctrl-C, once it has cleaned up, and listens no more', async () => {
+describe('a command that creates directories', () => {
+  it('exits with 130 on Ctrl-C, and removes its signal listener', async () => {
     const machine = testMachine();
     const code = await offlineCommand('restore', machine, async (signal) => {
       machine.interrupt();
@@ -242,11 +241,11 @@ describe('a command that makes directories', () => {
       return 0;
     });
     expect(code).toBe(130);
-    expect(machine.complained.join('')).toBe('Interrupted. Nothing was made.\n');
+    expect(machine.complained.join('')).toBe('Interrupted. Nothing was created.\n');
     expect(machine.listening()).toBe(false);
   });
 
-  it('ends with 3 when the disk fails', async () => {
+  it('exits with 3 when the disk fails', async () => {
     const machine = testMachine();
     const code = await offlineCommand('restore', machine, async () => {
       throw Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' });

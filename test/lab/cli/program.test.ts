@@ -29,7 +29,7 @@ function scenarioFile(name = 'one.yaml'): string {
 
 describe('the command line', () => {
   it.each([[['--help']], [['-h']], [['run', '--help']], [['schema', '--help']], [['--version']]])(
-    '%j is answered on the standard output, with 0',
+    '%j prints to stdout and exits with 0',
     async (words) => {
       const { code, out, err } = await kontiki(...words);
       expect(code).toBe(0);
@@ -38,15 +38,17 @@ describe('the command line', () => {
     },
   );
 
-  it('tells the version of the package', async () => {
+  it('prints the package version', async () => {
     const manifest: { version: string } = JSON.parse(
       readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'),
     );
     expect((await kontiki('--version')).out).toBe(`${manifest.version}\n`);
   });
 
-  it('tells the exit codes in the help of run', async () => {
-    expect((await kontiki('run', '--help')).out).toContain('Exit code: 0 all held, 1 violation, 2 bad input');
+  it('lists the exit codes in the help of run', async () => {
+    expect((await kontiki('run', '--help')).out).toContain(
+      'Exit codes:\n  0    all runs passed\n  1    violation, or an inconclusive run\n  2    invalid input',
+    );
   });
 
   it.each([
@@ -59,14 +61,14 @@ describe('the command line', () => {
     [['help', 'walk'], "unknown command 'walk'"],
     [['init', ''], 'found an empty argument after init'],
     [['restore', 'monday.backup', '--out', '', '--member', 'n1=n1:1'], 'found an empty argument after --out'],
-  ])('%j is refused with 2', async (words, message) => {
+  ])('%j is refused with exit code 2', async (words, message) => {
     const { code, out, err } = await kontiki(...words);
     expect(code).toBe(2);
     expect(err).toContain(message);
     expect(out).toBe('');
   });
 
-  it('hands options over wherever they stand', async () => {
+  it('accepts options before or after the scenario file', async () => {
     const file = scenarioFile();
     for (const words of [
       ['run', file, '--seed', '7', '--runs', '2'],
@@ -79,27 +81,27 @@ describe('the command line', () => {
     }
   });
 
-  it('reports an unknown option together with what else is wrong', async () => {
+  it('reports unknown options together with other problems', async () => {
     const { code, err } = await kontiki('run', scenarioFile(), '--turbo', '--run', '3', '--seed', '-4');
     expect(code).toBe(2);
     expect(err.split('\n')).toEqual([
-      '--seed: found "-4", expected a whole number from 0 to 4294967295',
+      '--seed: found "-4", expected an integer from 0 to 4294967295',
       'found the unknown option --turbo, expected one of --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help',
       'found the unknown option --run, expected one of --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --runs?',
-      'Nothing was run. `kontiki run --help` shows how.',
+      'Nothing was run. See `kontiki run --help` for usage.',
       '',
     ]);
   });
 
-  it('runs a scenario that comes with it by its name, unless there is such a file', async () => {
+  it('runs a built-in scenario by name, and suggests the name if it is misspelled', async () => {
     const { code, out } = await kontiki('run', 'partition-leader', '--seed', '7');
     expect(code).toBe(0);
     expect(out).toContain('kontiki run partition-leader --seed 7\n');
     const { err } = await kontiki('run', 'partition-leadr');
-    expect(err).toContain('partition-leadr: there is no such file; did you mean partition-leader?\n');
+    expect(err).toContain('partition-leadr: no such file; did you mean partition-leader?\n');
   });
 
-  it('lists the scenarios that come with it, a line each', async () => {
+  it('lists the built-in scenarios, one per line', async () => {
     const { out } = await kontiki('list');
     const shipped = readdirSync(new URL('../../../scenarios', import.meta.url));
     const names = out
@@ -110,21 +112,21 @@ describe('the command line', () => {
     expect(out).toMatch(/^baseline +Nothing fails, so one leader serves the whole run\.$/m);
   });
 
-  it('shows the help of a command by `help` too', async () => {
+  it('prints the same help for `help <command>` as for `--help`', async () => {
     expect(await kontiki('help', 'run')).toEqual(await kontiki('run', '--help'));
     expect(await kontiki('help', 'help')).toEqual(await kontiki('help', '--help'));
     expect(await kontiki('help')).toEqual(await kontiki('--help'));
   });
 
-  it('tells in the demo what happens to whom, and that all was well', async () => {
+  it('narrates the partition, the crash and the elections in the demo, and finds no violation', async () => {
     const { code, out } = await kontiki('demo');
     expect(code).toBe(0);
     const [, cutOff] = /partition: (n\d) cut off from/.exec(out) ?? [];
-    expect(out).toMatch(new RegExp(`the partition is over\\n.*${cutOff} follows n\\d\\n`));
+    expect(out).toMatch(new RegExp(`the partition heals\\n.*${cutOff} follows n\\d\\n`));
     const [, killed] = /crash: (n\d)/.exec(out) ?? [];
-    expect(out).toMatch(new RegExp(`${killed} is back`));
+    expect(out).toMatch(new RegExp(`${killed} restarts`));
     expect(out.match(/is elected leader/g)).toHaveLength(3);
-    expect(out).toContain('found nothing wrong');
+    expect(out).toContain('found no violation');
   });
 
   it.each([
@@ -141,7 +143,7 @@ describe('the command line', () => {
     expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' }).trim()).toBe(completed);
   });
 
-  it('reads what follows -- as files', async () => {
+  it('treats arguments after -- as files', async () => {
     expect((await kontiki('run', '--', scenarioFile())).code).toBe(0);
   });
 

@@ -28,7 +28,7 @@ import { type TestMachine, temporaryFolder, testMachine } from './test-machine.t
 
 const backends = ['files', 'level'] as const;
 const noRunner = async (): Promise<never> => {
-  throw new Error('nothing is to be run');
+  throw new Error('this test must not run a scenario');
 };
 
 interface Ran {
@@ -39,7 +39,7 @@ interface Ran {
 
 async function kontiki(...words: string[]): Promise<Ran> {
   const machine = testMachine();
-  // What it copies meanwhile goes where nobody else's copies are.
+  // Give the command its own temporary directory, so that leftover copies can be detected.
   const scratch = mkdtempSync(join(tmpdir(), 'kontiki-reading-'));
   vi.stubEnv('TMPDIR', scratch);
   const code = await runProgram(words, machine, noRunner).finally(() => vi.unstubAllEnvs());
@@ -49,7 +49,10 @@ async function kontiki(...words: string[]): Promise<Ran> {
   return { code, out: machine.printed.join(''), err: machine.complained.join('') };
 }
 
-/** Every folder and file with its time and its bytes. Locks are not read: closing one lets go of it. */
+/**
+ * Returns the modification time and hash of every file and folder. Lock files are not read, because closing
+ * one would release its lock.
+ */
 function fingerprint(folder: string): Record<string, string> {
   const found: Record<string, string> = { '': String(statSync(folder).mtimeMs) };
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
@@ -61,7 +64,7 @@ function fingerprint(folder: string): Record<string, string> {
   return found;
 }
 
-/** Runs a command, and makes sure that the directory stays as it was. */
+/** Runs a command, and asserts that it does not modify the directory. */
 async function reading(directory: string, ...words: string[]): Promise<Ran> {
   const before = fingerprint(directory);
   const ran = await kontiki(...words);
@@ -81,14 +84,14 @@ beforeAll(async () => {
   };
 });
 
-/** A stopped replica's directory, to damage. */
+/** Returns a fresh copy of a stopped replica's directory, which the test may damage. */
 function replica(backend: 'files' | 'level'): string {
   const directory = join(temporaryFolder(), 'n1');
   cpSync(made.get(backend) ?? '', directory, { recursive: true });
   return directory;
 }
 
-/** The only file whose name ends so, in a folder of the directory. */
+/** Returns the first non-empty file that matches the pattern in a subfolder of the directory. */
 function fileIn(directory: string, folder: string, ending: RegExp): string {
   const names = readdirSync(join(directory, folder)).filter((name) => ending.test(name));
   const withBytes = names.filter((name) => statSync(join(directory, folder, name)).size > 0);
@@ -109,8 +112,8 @@ const flip = (path: string, at: number): void =>
     bytes[place] = (bytes[place] ?? 0) ^ 0x10;
   });
 
-describe.each(backends)('of a replica with backend %s', (backend) => {
-  it('inspect tells whose it is, what each group holds, and that all is well', async () => {
+describe.each(backends)('a replica directory with backend %s', (backend) => {
+  it('inspect prints the identity and the contents of each group, and no damage', async () => {
     const directory = replica(backend);
     const { code, out, err } = await reading(directory, 'inspect', directory);
     expect({ code, err }).toEqual({ code: 0, err: '' });
@@ -120,9 +123,9 @@ describe.each(backends)('of a replica with backend %s', (backend) => {
     for (const line of [
       'group orders (shard 0): clean\n',
       'term 3, voted for n2\n',
-      'floor after entry 6 (term 1)\n',
+      'compacted up to entry 6 (term 1)\n',
       'log from 7 to 23; terms: 1 from 7, 2 from 8, 3 from 21\n',
-      'snapshot of entry 6 (term 1), 1,250 bytes, whole\n',
+      'snapshot at entry 6 (term 1), 1,250 bytes, intact\n',
       'term 7, no vote\n',
       'log from 1 to 3; terms: 7 from 1\n',
       'term 4, voted for n3\n',
@@ -135,11 +138,11 @@ describe.each(backends)('of a replica with backend %s', (backend) => {
     expect(out).not.toContain('DAMAGE');
   });
 
-  it('verify ends with 0, also told as JSON, and the replica opens afterwards', async () => {
+  it('verify exits with 0, with text or JSON output, and the replica still opens afterwards', async () => {
     const directory = replica(backend);
     const told = await reading(directory, 'verify', directory);
     expect(told).toMatchObject({ code: 0, err: expect.not.stringContaining('DAMAGE') });
-    expect(told.out).toMatch(/: clean \(3 groups, \d+ whole blocks, 1 whole snapshot\)\n$/);
+    expect(told.out).toMatch(/: clean \(3 groups, \d+ intact blocks, 1 intact snapshot\)\n$/);
     const { code, out } = await reading(directory, 'verify', directory, '--json');
     expect(code).toBe(0);
     const { directories } = JSON.parse(out);
@@ -154,26 +157,26 @@ describe.each(backends)('of a replica with backend %s', (backend) => {
     await (await fileStorage({ directory, backend, shards: 2 }).open({ id: 'n1' })).close();
   });
 
-  it('inspect --entries shows each entry, and says why others are not there', async () => {
+  it('inspect --entries prints each entry, and explains why others are not available', async () => {
     const directory = replica(backend);
     const words = ['inspect', directory, '--group', 'orders', '--entries'];
     const { code, out, err } = await reading(directory, ...words, '5..25');
     expect({ code, err }).toEqual({ code: 0, err: '' });
     const lines = out.trimEnd().split('\n');
     expect(lines[0]).toBe(`${directory}, group orders`);
-    expect(lines[1]).toBe('5 to 6  not here: a snapshot took their place: the log begins at 7');
+    expect(lines[1]).toBe('5 to 6  not available: a snapshot took their place: the log begins at 7');
     expect(lines[2]).toMatch(
-      /^7 {2}term 1 {2}block \d+ {2}command {2}190 bytes {2}0x6f72646572.*\.\.\. and 126 bytes more$/,
+      /^7 {2}term 1 {2}block \d+ {2}command {2}190 bytes {2}0x6f72646572.*\.\.\. and 126 more bytes$/,
     );
     expect(lines.slice(3, 16).every((line) => / term 2 .* command /.test(line))).toBe(true);
     expect(lines[16]).toMatch(/^21 {2}term 3 {2}block \d+ {2}noop {2}0 bytes$/);
     expect(lines[17]).toMatch(/^22 {2}term 3 {2}block \d+ {2}session {2}3 bytes {2}.*0x00ff07$/);
     expect(lines[18]).toMatch(/^23 {2}term 3 .* configuration .*"voters":\[\{"id":"n1"/);
-    expect(lines[19]).toBe('24 to 25  not here: the log ends at 23');
+    expect(lines[19]).toBe('24 to 25  not available: the log ends at 23');
     expect(lines).toHaveLength(20);
   });
 
-  it('is refused while a node of this process or another process runs on it, and is not touched', async () => {
+  it('is refused, and left unchanged, while a node in this or another process uses it', async () => {
     const directory = replica(backend);
     const instance = await fileStorage({ directory, backend, shards: 2 }).open({ id: 'n1' });
     try {
@@ -202,7 +205,7 @@ describe.each(backends)('of a replica with backend %s', (backend) => {
       /hard-state-1: the copy .* slot 0 is damaged; the other one is whole/,
     ],
     [
-      'both copies of term and vote flipped',
+      'a flipped bit in both copies of term and vote',
       (d) => {
         flip(join(d, 'hard-state-1'), 20);
         flip(join(d, 'hard-state-2'), 20);
@@ -215,7 +218,7 @@ describe.each(backends)('of a replica with backend %s', (backend) => {
       /hard-state-2: .* is gone/,
     ],
     [
-      'a copy of term and vote cut to nothing',
+      'a copy of term and vote truncated to zero bytes',
       (d) => truncateSync(join(d, 'hard-state-2'), 0),
       /hard-state-2: .* is gone/,
     ],
@@ -233,18 +236,18 @@ describe.each(backends)('of a replica with backend %s', (backend) => {
       /group orders: term and vote are lost/,
     ],
     [
-      'a flipped bit in the mark',
+      'a flipped bit in the durability watermark',
       (d) => flip(join(d, 'mark'), 20),
       /mark: what it says in slot 0 .* is damaged/,
     ],
-    ['no mark', (d) => rmSync(join(d, 'mark')), /the file mark is missing/],
+    ['a missing durability watermark', (d) => rmSync(join(d, 'mark')), /the file mark is missing/],
     [
-      'a flipped bit in the floor',
+      'a flipped bit in the compaction point file',
       (d) => flip(join(d, 'floor-orders'), -3),
       /group orders: the floor file is damaged or missing/,
     ],
     [
-      'no floor',
+      'a missing compaction point file',
       (d) => rmSync(join(d, 'floor-orders')),
       /group orders: the floor file is damaged or missing/,
     ],
@@ -259,17 +262,17 @@ describe.each(backends)('of a replica with backend %s', (backend) => {
       /is damaged: its record cannot be read/,
     ],
     [
-      'a snapshot cut short',
+      'a truncated snapshot',
       (d) => truncateSync(fileIn(d, 'snapshots-orders', /snapshot$/), 66_000),
       /is damaged: it ends at byte 464 of 1250/,
     ],
     [
-      'no snapshot',
+      'a missing snapshot',
       (d) => rmSync(join(d, 'snapshots-orders'), { recursive: true }),
       /the log begins after entry 6, and there is no whole snapshot/,
     ],
     [
-      'a shard removed',
+      'a missing shard',
       (d) => rmSync(join(d, 'shard-0'), { recursive: true }),
       /shard-0 is missing, and with it all of its blocks/,
     ],
@@ -282,10 +285,14 @@ describe.each(backends)('of a replica with backend %s', (backend) => {
       /group orders: missing or changed at the end of the log: blocks? /,
     ],
     ['a flipped bit in the identity', (d) => flip(join(d, 'identity'), 20), /the identity file is damaged/],
-    ['no identity', (d) => rmSync(join(d, 'identity')), /the identity file is missing, but there is a log/],
+    [
+      'a missing identity',
+      (d) => rmSync(join(d, 'identity')),
+      /the identity file is missing, but there is a log/,
+    ],
     ...(backend === 'files' ? segmentDamages : databaseDamages),
   ];
-  it.each(damages)('verify ends with 1 and says what is wrong: %s', async (_, damage, said) => {
+  it.each(damages)('verify exits with 1 and reports %s', async (_, damage, said) => {
     const directory = replica(backend);
     damage(directory);
     const { code, out } = await reading(directory, 'verify', directory);
@@ -301,7 +308,7 @@ const segment = (directory: string): string => fileIn(directory, 'shard-0', /\.b
 
 const segmentDamages: [string, (directory: string) => void, RegExp][] = [
   [
-    'a flipped bit in a block below the floor',
+    'a flipped bit in a block below the compaction point',
     (d) => flip(segment(d), 300),
     /shard 0, group orders: block 1 was changed after it was written; it is no part of the log any more/,
   ],
@@ -317,7 +324,7 @@ const segmentDamages: [string, (directory: string) => void, RegExp][] = [
     /shard 0, group orders: block 1 was changed after it was written; it is no part of the log any more/,
   ],
   [
-    'a segment cut short',
+    'a truncated segment',
     (d) => truncateSync(segment(d), 600),
     /shard 0, group orders: missing or changed at the end of the log: blocks \d to \d/,
   ],
@@ -330,7 +337,7 @@ const databaseDamages: [string, (directory: string) => void, RegExp][] = [
     /the database in shard-0 cannot be read/,
   ],
   [
-    'a table that is missing',
+    'a missing database table',
     (d) => rmSync(fileIn(d, 'shard-0', /\.ldb$/)),
     /the database in shard-0 cannot be read, .*: .*missing files.*shard-0/,
   ],
@@ -340,7 +347,7 @@ const databaseDamages: [string, (directory: string) => void, RegExp][] = [
     /shard 0, group orders: missing or changed/,
   ],
   [
-    'a log that is cut to nothing',
+    'a database log truncated to zero bytes',
     (d) => truncateSync(fileIn(d, 'shard-0', /\.log$/), 0),
     /shard 0, group orders: missing or changed at the end/,
   ],
@@ -351,15 +358,15 @@ const databaseDamages: [string, (directory: string) => void, RegExp][] = [
   ],
 ];
 
-describe('a segment of which one bit is flipped, anywhere', () => {
-  it('is never taken for whole', async () => {
+describe('a segment with one flipped bit', () => {
+  it('is reported as damaged, wherever the bit is', async () => {
     const directory = replica('files');
     const path = segment(directory);
     const { size } = statSync(path);
     for (let at = 0; at < size; at += 23) {
       flip(path, at);
       const { code, out } = await kontiki('verify', directory);
-      // What can still be named is named by its group; else it is known to be some block of the shard.
+      // Damage is attributed to a group if the block can still be identified, and otherwise to the shard.
       expect(out, `byte ${at}`).toMatch(/group orders: |bytes in shard-0 belong to no block/);
       expect(code, `byte ${at}`).toBe(1);
       flip(path, at);
@@ -368,8 +375,8 @@ describe('a segment of which one bit is flipped, anywhere', () => {
   });
 });
 
-describe('what a crash leaves', () => {
-  it('is a note, and no damage: a torn end and an unfinished snapshot', async () => {
+describe('leftovers of a crash', () => {
+  it('a torn write and an unfinished snapshot are reported as notes, not as damage', async () => {
     const directory = replica('files');
     rmSync(join(directory, 'mark'));
     cpSync(join(made.get('files') ?? '', 'mark'), join(directory, 'mark'));
@@ -389,7 +396,7 @@ describe('what a crash leaves', () => {
     expect(out).toContain('snapshot.1.new is left of a snapshot that was not finished');
   });
 
-  it('is a note, and no damage: a storage that was to be emptied', async () => {
+  it('a storage whose wipe was interrupted is reported as a note, not as damage', async () => {
     const directory = replica('files');
     const found = await readIdentity(nodeDisk(), directory);
     if (found.kind !== 'found') throw new Error('no identity');
@@ -407,7 +414,7 @@ describe('what a crash leaves', () => {
 });
 
 describe('the entries of a damaged log', () => {
-  it('are shown as far as blocks are whole, with what is missing between them', async () => {
+  it('are printed from the intact blocks, and the missing ranges are listed', async () => {
     const directory = replica('files');
     flip(segment(directory), -2);
     const { code, out } = await reading(
@@ -420,12 +427,12 @@ describe('the entries of a damaged log', () => {
       'orders',
     );
     expect(code).toBe(0);
-    expect(out).toMatch(/\n21 {2}term 3 .*\n22 to 30 {2}not here: no whole block has them\n$/);
+    expect(out).toMatch(/\n21 {2}term 3 .*\n22 to 30 {2}not available: no whole block has them\n$/);
   });
 });
 
 describe('several directories', () => {
-  it('are all read, whatever is wrong with one, and the worst decides', async () => {
+  it('are all verified even if one is damaged or missing, and the worst sets the exit code', async () => {
     const [whole, damaged] = [replica('files'), replica('level')];
     flip(join(damaged, 'mark'), 20);
     const both = await kontiki('verify', whole, damaged);
@@ -446,32 +453,29 @@ describe('several directories', () => {
   });
 });
 
-describe('what cannot be read', () => {
-  it.each(['inspect', 'verify'])(
-    '%s says what is there instead of a directory of a replica',
-    async (command) => {
-      const directory = replica('files');
-      const above = dirname(directory);
-      const refused = async (path: string): Promise<string> => {
-        const { code, out, err } = await kontiki(command, path);
-        expect({ code, out }).toEqual({ code: 2, out: '' });
-        return err;
-      };
-      expect(await refused(join(above, 'none'))).toBe(`${join(above, 'none')}: there is no such directory\n`);
-      expect(await refused(join(directory, 'mark'))).toContain(
-        'mark is a file. Name the directory that fileStorage was given.',
-      );
-      mkdirSync(join(above, 'empty'));
-      expect(await refused(join(above, 'empty'))).toContain('empty is empty: no replica ever ran on it');
-      expect(await refused(join(directory, 'shard-0'))).toMatch(
-        /shard-0 is no directory of a replica: it has no identity file, but 0+1.blocks. Check the path/,
-      );
-      expect(await refused(above)).toContain(`Did you mean ${directory}?`);
-      expect(readdirSync(join(above, 'empty'))).toEqual([]);
-    },
-  );
+describe('input that cannot be read', () => {
+  it.each(['inspect', 'verify'])('%s explains why a path is not a replica directory', async (command) => {
+    const directory = replica('files');
+    const above = dirname(directory);
+    const refused = async (path: string): Promise<string> => {
+      const { code, out, err } = await kontiki(command, path);
+      expect({ code, out }).toEqual({ code: 2, out: '' });
+      return err;
+    };
+    expect(await refused(join(above, 'none'))).toBe(`${join(above, 'none')}: there is no such directory\n`);
+    expect(await refused(join(directory, 'mark'))).toContain(
+      'mark is a file. Name the directory that fileStorage was given.',
+    );
+    mkdirSync(join(above, 'empty'));
+    expect(await refused(join(above, 'empty'))).toContain('empty is empty: no replica ever ran on it');
+    expect(await refused(join(directory, 'shard-0'))).toMatch(
+      /shard-0 is no directory of a replica: it has no identity file, but 0+1.blocks. Check the path/,
+    );
+    expect(await refused(above)).toContain(`Did you mean ${directory}?`);
+    expect(readdirSync(join(above, 'empty'))).toEqual([]);
+  });
 
-  it.each(backends)('a format from the future is refused, with the versions named (%s)', async (backend) => {
+  it.each(backends)('a newer storage format is refused, naming both versions (%s)', async (backend) => {
     const directory = replica(backend);
     const found = await readIdentity(nodeDisk(), directory);
     if (found.kind !== 'found') throw new Error('no identity');
@@ -483,7 +487,7 @@ describe('what cannot be read', () => {
     );
   });
 
-  it('a directory without permission is refused, and one without the right to write is read', async () => {
+  it('a read-only directory can be verified if its lock file is writable, and is refused without permission', async () => {
     const directory = replica('files');
     const folder = dirname(directory);
     for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
@@ -535,13 +539,13 @@ describe('what cannot be read', () => {
     [['inspect', 'd', '--entries', '0..4'], '--entries: found "0..4"'],
     [['inspect', 'd', '--entries', '9..4'], '--entries: found "9..4"'],
     [['inspect', 'd', '--group', 'a'], 'd: there is no such directory'],
-  ])('%j is refused with 2', async (words, message) => {
+  ])('%j is refused with exit code 2', async (words, message) => {
     const { code, out, err } = await kontiki(...words);
     expect({ code, out }).toEqual({ code: 2, out: '' });
     expect(err).toContain(message);
   });
 
-  it('asks for a group where there are several, and names them', async () => {
+  it('--entries requires a valid --group if there are several groups, and lists them', async () => {
     const directory = replica('files');
     for (const words of [[], ['--group', 'others']]) {
       const { code, err } = await kontiki('inspect', directory, '--entries', '1..2', ...words);
@@ -550,10 +554,10 @@ describe('what cannot be read', () => {
     }
   });
 
-  it.each(['inspect', 'verify'])('%s has a help that shows how, and the exit codes', async (command) => {
+  it.each(['inspect', 'verify'])('the help of %s shows usage and exit codes', async (command) => {
     const { code, out } = await kontiki(command, '--help');
     expect(code).toBe(0);
-    expect(out).toMatch(/Exit code: 0 /);
+    expect(out).toMatch(/Exit codes:\n {2}0 /);
     expect(out).toContain(`  kontiki ${command} data/n1 data/n2`);
     expect(out).toContain('TMPDIR');
   });
@@ -576,12 +580,12 @@ describe('a command that reads directories', () => {
     return { code, out: '', err: machine.complained.join(''), removed: !existsSync(copies) };
   };
 
-  it('ends with 130 on Ctrl-C, and leaves no copy', async () => {
+  it('exits with 130 on Ctrl-C, and removes its temporary copies', async () => {
     const ran = await read((machine) => machine.interrupt());
     expect(ran).toEqual({ code: 130, out: '', err: 'Interrupted.\n', removed: true });
   });
 
-  it('ends with 3 when the disk fails, and leaves no copy', async () => {
+  it('exits with 3 when the disk fails, and removes its temporary copies', async () => {
     const ran = await read(() => {
       throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
     });

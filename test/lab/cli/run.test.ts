@@ -13,10 +13,10 @@ import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 import { passedRun, undecidedRun, violatedRun } from '../report/run-results.ts';
 import { type TestMachine, temporaryFolder, testMachine } from './test-machine.ts';
 
-/** Threads run the compiled lab. */
+/** The compiled CLI, which tests of worker threads need. */
 const built = fileURLToPath(new URL('../../../dist/lab/cli/kontiki.js', import.meta.url));
 
-/** Finishes at once; seeds in `broken` are violated. */
+/** Returns a runner that finishes immediately, with a violation for the given seeds. */
 function runnerWith(broken: readonly number[] = []): { runner: Runner; ran: string[] } {
   const ran: string[] = [];
   const runner: Runner = async (scenario, { seed }) => {
@@ -49,7 +49,7 @@ const printed = (machine: TestMachine): string => machine.printed.join('');
 const complained = (machine: TestMachine): string => machine.complained.join('');
 
 describe('kontiki run', () => {
-  it('runs each file with seed 1, gives a verdict for each, and ends with 0 when all hold', async () => {
+  it('runs each file with seed 1, prints a verdict for each, and exits with 0 if all pass', async () => {
     const { one, two } = files();
     const machine = testMachine();
     const { runner, ran } = runnerWith();
@@ -59,20 +59,20 @@ describe('kontiki run', () => {
     expect(titles).toEqual(['PASSED  one  seed 1', 'PASSED  two  seed 1', 'PASSED  all 2 scenarios']);
   });
 
-  it('ends with 1 on a violation, after running everything else', async () => {
+  it('exits with 1 on a violation, after completing the remaining runs', async () => {
     const { one, two } = files();
     const machine = testMachine();
     const { runner, ran } = runnerWith([3]);
     expect(await runCommand(written([one, two], { seed: '2', runs: '3' }), machine, runner)).toBe(1);
     expect(ran).toEqual(['one#2', 'one#3', 'one#4', 'two#2', 'two#3', 'two#4']);
     expect(printed(machine)).toContain(
-      'VIOLATED  one  3 seeds, 2 to 4\n  held                 2 of 3 seeds\n',
+      'VIOLATED  one  3 seeds, 2 to 4\n  passed               2 of 3 seeds\n',
     );
     expect(printed(machine)).toContain(`kontiki run ${one} --seed 3\n`);
     expect(printed(machine)).toMatch(/\nVIOLATED {2}2 of 2 scenarios: one, two\n$/);
   });
 
-  it('sums up undecided scenarios apart from violated ones', async () => {
+  it('lists undecided and violated scenarios separately in the summary', async () => {
     const { one, two } = files();
     const summaryWith = async (ofOne: typeof passedRun): Promise<string | undefined> => {
       const machine = testMachine();
@@ -86,13 +86,13 @@ describe('kontiki run', () => {
     expect(await summaryWith(passedRun)).toBe('UNDECIDED  1 of 2 scenarios: two');
   });
 
-  it('of one scenario has no summary', async () => {
+  it('prints no summary for a single scenario', async () => {
     const machine = testMachine();
     await runCommand(written([files().one]), machine, runnerWith().runner);
     expect(printed(machine)).not.toContain('scenarios\n');
   });
 
-  it('writes the results as JSON, the same bytes each time', async () => {
+  it('writes identical JSON results regardless of wall time', async () => {
     const { folder, one } = files();
     const json = join(folder, 'results.json');
     const texts: string[] = [];
@@ -108,14 +108,14 @@ describe('kontiki run', () => {
     expect(readdirSync(folder).sort()).toEqual(['one.yaml', 'results.json', 'two.yaml']);
   });
 
-  it('prints the results alone for `--json -`, and tells people elsewhere', async () => {
+  it('prints only JSON to stdout for `--json -`, and the verdicts to stderr', async () => {
     const machine = testMachine();
     expect(await runCommand(written([files().one], { json: '-' }), machine, runnerWith().runner)).toBe(0);
     expect(JSON.parse(printed(machine)).results).toHaveLength(1);
     expect(complained(machine)).toContain('PASSED  one  seed 1');
   });
 
-  it('writes JUnit XML: a suite for each scenario, a case for each seed, and why one failed', async () => {
+  it('writes JUnit XML with a suite per scenario, a case per seed, and the failure message', async () => {
     const { folder, one, two } = files();
     const junit = join(folder, 'results.xml');
     await runCommand(written([one, two], { runs: '2', junit }), testMachine(), runnerWith([2]).runner);
@@ -126,7 +126,7 @@ describe('kontiki run', () => {
     expect(xml).toMatch(/name="seed 2".*\n\s+<failure type="election-safety" message="Two leaders in term 2/);
   });
 
-  it('draws the first run that broke something, run once more for that', async () => {
+  it('repeats the first violated run to record it for --report', async () => {
     const { folder, one, two } = files();
     const report = join(folder, 'run.html');
     const { runner, ran } = runnerWith([2]);
@@ -137,7 +137,7 @@ describe('kontiki run', () => {
     expect(page.match(/<tr><td>/g)).toHaveLength(6);
   });
 
-  it('draws the first violation of each kind without being asked, and says where', async () => {
+  it('writes an HTML report of the first violation of each kind by default, and prints its path', async () => {
     const { one, two } = files();
     const machine = testMachine();
     const { runner, ran } = runnerWith([2, 3]);
@@ -145,10 +145,10 @@ describe('kontiki run', () => {
     expect(ran.slice(6)).toEqual(['one#2']);
     expect(machine.kept.map(({ name }) => name)).toEqual(['one-seed-2.html']);
     expect(machine.kept[0]?.text).toContain('<h1>one, seed 2 <span class="badge bad">violated</span></h1>');
-    expect(printed(machine)).toMatch(/\n {2}drawn in +kontiki-reports\/one-seed-2\.html\n$/);
+    expect(printed(machine)).toMatch(/\n {2}HTML report +kontiki-reports\/one-seed-2\.html\n$/);
   });
 
-  it('draws nothing where nothing broke', async () => {
+  it('writes no HTML report by default if all runs pass', async () => {
     const machine = testMachine();
     const { runner, ran } = runnerWith();
     await runCommand(written([files().one], { runs: '3', report: undefined }), machine, runner);
@@ -156,7 +156,7 @@ describe('kontiki run', () => {
     expect(machine.kept).toEqual([]);
   });
 
-  it('gives the same results by several threads as by one', async () => {
+  it('gives the same results with several threads as with one', async () => {
     const { folder, one, two } = files();
     const alone = join(folder, 'alone.json');
     expect(await runCommand(written([one, two], { json: alone }), testMachine(), runScenario)).toBe(0);
@@ -168,7 +168,7 @@ describe('kontiki run', () => {
   });
 
   it.each(['2>&1 >/dev/null', '2>/dev/null'])(
-    'ends without a trace once nobody reads it any more (%s)',
+    'exits with 141 and leaves no temporary file when its output pipe is closed (%s)',
     async (redirection) => {
       const { folder, one } = files();
       const line = `(node ${built} run ${one} --json ${join(folder, 'results.json')} ${redirection}; echo $? > ${folder}/code) | true`;
@@ -178,10 +178,10 @@ describe('kontiki run', () => {
     },
   );
 
-  it('tells how long runs took by the clock, also where they went on side by side', async () => {
+  it('reports elapsed wall time, not the sum of overlapping runs', async () => {
     const machine = testMachine();
     const runner: Runner = async (_, { seed }) => {
-      // As if each had begun while the one before it went on.
+      // Each run appears to start while the previous one is still in progress.
       machine.nowMs += 100;
       return passedRun({ seed, wallMs: 300 });
     };
@@ -189,7 +189,7 @@ describe('kontiki run', () => {
     expect(printed(machine)).toContain('s of virtual time in 500 ms, ');
   });
 
-  it('says where it stands now and then where there is no terminal', async () => {
+  it('prints progress periodically when there is no terminal', async () => {
     const machine = testMachine();
     const runner: Runner = async (scenario, { seed, onProgress }) => {
       for (let virtualMs = 0; virtualMs < 60_000; virtualMs += 100) {
@@ -208,7 +208,7 @@ describe('kontiki run', () => {
     ]);
   });
 
-  it('draws one line over and over on a terminal, never wider than it, and clears it for the verdict', async () => {
+  it('redraws one progress line within the terminal width, and clears it before the verdict', async () => {
     const machine = testMachine({ liveColumns: 40 });
     const runner: Runner = async (scenario, { seed, onProgress }) => {
       for (let step = 1; step <= 1000; step++) {
@@ -225,8 +225,8 @@ describe('kontiki run', () => {
   });
 });
 
-describe('kontiki run, badly asked', () => {
-  it('tells every mistake at once, in files and options alike, and runs nothing', async () => {
+describe('kontiki run with invalid input', () => {
+  it('reports all problems in files and options at once, and runs nothing', async () => {
     const { folder, one } = files();
     const wrong = join(folder, 'wrong.yaml');
     writeFileSync(wrong, 'duration: 5\nnam: x\n');
@@ -238,16 +238,16 @@ describe('kontiki run, badly asked', () => {
     const options = { seed: 'x', runs: '0', json: join(folder, 'none', 'x.json') };
     expect(await runCommand(written(words, options), machine, runner)).toBe(2);
     expect(complained(machine).replaceAll(folder, 'DIR').split('\n')).toEqual([
-      '--seed: found "x", expected a whole number from 0 to 4294967295',
-      '--runs: found "0", expected a whole number from 1 to 1000000',
+      '--seed: found "x", expected an integer from 0 to 4294967295',
+      '--runs: found "0", expected an integer from 1 to 1000000',
       'found the unknown option --sede, expected one of --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --seed?',
       'DIR/wrong.yaml:1:11: duration: found 5, expected a unit after the number: 5ms, 5s or 5m',
       'DIR/wrong.yaml:2:1: found the unknown key "nam", expected one of name, description, cluster, network, disk, workload, duration, timeline, expect; did you mean name?',
-      'DIR/none.yaml: there is no such file',
-      'DIR: found a folder, expected a file; name the files in it, for example with *.yaml',
-      'DIR/binary.yaml: found bytes that are no UTF-8 text, expected a scenario in YAML',
-      '--json DIR/none/x.json: there is no folder DIR/none; make it first',
-      'Nothing was run. `kontiki run --help` shows how.',
+      'DIR/none.yaml: no such file',
+      'DIR: found a directory, expected a file; name the files in it, for example with *.yaml',
+      'DIR/binary.yaml: found invalid UTF-8, expected a scenario in YAML',
+      '--json DIR/none/x.json: the directory DIR/none does not exist; create it first',
+      'Nothing was run. See `kontiki run --help` for usage.',
       '',
     ]);
     expect(ran).toEqual([]);
@@ -255,22 +255,22 @@ describe('kontiki run, badly asked', () => {
   });
 
   it.each<[string, Partial<RunArguments>, string]>([
-    ['a negative seed', { seed: '-1' }, '--seed: found "-1", expected a whole number from 0 to 4294967295'],
+    ['a negative seed', { seed: '-1' }, '--seed: found "-1", expected an integer from 0 to 4294967295'],
     [
-      'a seed too large',
+      'a seed that is too large',
       { seed: '4294967296' },
-      '--seed: found "4294967296", expected a whole number from 0 to 4294967295',
+      '--seed: found "4294967296", expected an integer from 0 to 4294967295',
     ],
-    ['an empty seed', { seed: '' }, '--seed: found "", expected a whole number from 0 to 4294967295'],
-    ['a seed in hex', { seed: '0x10' }, '--seed: found "0x10", expected a whole number from 0 to 4294967295'],
-    ['half a run', { runs: '1.5' }, '--runs: found "1.5", expected a whole number from 1 to 1000000'],
+    ['an empty seed', { seed: '' }, '--seed: found "", expected an integer from 0 to 4294967295'],
+    ['a seed in hex', { seed: '0x10' }, '--seed: found "0x10", expected an integer from 0 to 4294967295'],
     [
-      'too many runs',
-      { runs: '1000001' },
-      '--runs: found "1000001", expected a whole number from 1 to 1000000',
+      'a fractional number of runs',
+      { runs: '1.5' },
+      '--runs: found "1.5", expected an integer from 1 to 1000000',
     ],
+    ['too many runs', { runs: '1000001' }, '--runs: found "1000001", expected an integer from 1 to 1000000'],
     [
-      'seeds that run out',
+      'a range of seeds that exceeds the maximum',
       { seed: '4294967295', runs: '2' },
       '--runs: found 2 from seed 4294967295, expected a last seed of at most 4294967295',
     ],
@@ -280,7 +280,7 @@ describe('kontiki run, badly asked', () => {
     expect(complained(machine).split('\n')[0]).toBe(message);
   });
 
-  it('takes the very last seed', async () => {
+  it('accepts the largest seed', async () => {
     const { runner, ran } = runnerWith();
     expect(
       await runCommand(written([files().one], { seed: '4294967294', runs: '2' }), testMachine(), runner),
@@ -288,13 +288,13 @@ describe('kontiki run, badly asked', () => {
     expect(ran).toEqual(['one#4294967294', 'one#4294967295']);
   });
 
-  it('wants a file', async () => {
+  it('requires a scenario file', async () => {
     const machine = testMachine();
     expect(await runCommand(written([]), machine, runnerWith().runner)).toBe(2);
     expect(complained(machine)).toContain('found no scenario file, expected at least one');
   });
 
-  it('does not write its results over a folder or a scenario, and leaves nothing lying about', async () => {
+  it('refuses to write results over a directory or a scenario, and leaves no temporary file', async () => {
     const { folder, one } = files();
     mkdirSync(join(folder, 'results'));
     for (const json of [join(folder, 'results'), one]) {
@@ -311,11 +311,11 @@ describe('kontiki run, badly asked', () => {
   });
 });
 
-describe('kontiki run, cut short', () => {
-  it('by Ctrl-C prints and writes what is finished, and ends with 130', async () => {
+describe('kontiki run, stopped early', () => {
+  it('on Ctrl-C, prints and writes the finished results, and exits with 130', async () => {
     const { folder, one, two } = files();
     const json = join(folder, 'results.json');
-    writeFileSync(json, 'of last time');
+    writeFileSync(json, 'previous results');
     const machine = testMachine();
     const { runner, ran } = runnerWith();
     const stoppedAt: Runner = (scenario, options) => {
@@ -334,10 +334,10 @@ describe('kontiki run, cut short', () => {
     expect(machine.listening()).toBe(false);
   });
 
-  it('by Ctrl-C before any run is finished, leaves the results of last time', async () => {
+  it('on Ctrl-C before any run has finished, keeps the previous results file', async () => {
     const { folder, one } = files();
     const json = join(folder, 'results.json');
-    writeFileSync(json, 'of last time');
+    writeFileSync(json, 'previous results');
     const machine = testMachine();
     const runner: Runner = () => {
       machine.interrupt();
@@ -345,10 +345,10 @@ describe('kontiki run, cut short', () => {
     };
     expect(await runCommand(written([one], { json }), machine, runner)).toBe(130);
     expect(complained(machine)).toMatch(/Interrupted after 0 of 1 runs\.\n$/);
-    expect(readFileSync(json, 'utf8')).toBe('of last time');
+    expect(readFileSync(json, 'utf8')).toBe('previous results');
   });
 
-  it('listens for that once, however many scenarios there are', async () => {
+  it('adds only one abort listener, however many scenarios there are', async () => {
     const { folder } = files();
     const many = Array.from({ length: 12 }, (_, at) => join(folder, `${at}.yaml`));
     for (const file of many) writeFileSync(file, 'duration: 5s\n');
@@ -361,7 +361,7 @@ describe('kontiki run, cut short', () => {
     expect(listeners).toEqual(many.map(() => 1));
   });
 
-  it('by a runner that minds the signal is no failure of the lab', async () => {
+  it('treats a runner that throws on abort as interrupted, not as a lab failure', async () => {
     const machine = testMachine();
     const runner: Runner = async (_, { signal }) => {
       machine.interrupt();
@@ -373,12 +373,12 @@ describe('kontiki run, cut short', () => {
     expect(printed(machine)).toBe('');
   });
 
-  it('by an error in the lab says so, with the seed, ends with 3, and gives no verdict', async () => {
+  it('on an error in the lab, prints it with the seed, gives no verdict for that scenario, and exits with 3', async () => {
     const { folder, one, two } = files();
     const json = join(folder, 'results.json');
     const machine = testMachine();
     const runner: Runner = async (scenario) => {
-      if (scenario.name === 'two') throw new Error('the wheel came off');
+      if (scenario.name === 'two') throw new Error('internal error');
       return passedRun({ scenario: scenario.name });
     };
     expect(await runCommand(written([one, two], { json, seed: '9' }), machine, runner)).toBe(3);
@@ -386,8 +386,8 @@ describe('kontiki run, cut short', () => {
     expect(complained(machine)).toContain(
       'The lab itself failed while running two with seed 9, so there is no verdict:\n',
     );
-    expect(complained(machine)).toContain('the wheel came off');
-    expect(complained(machine)).toContain(`To see it again: kontiki run ${two} --seed 9\n`);
+    expect(complained(machine)).toContain('internal error');
+    expect(complained(machine)).toContain(`To reproduce: kontiki run ${two} --seed 9\n`);
     expect(existsSync(json)).toBe(false);
   });
 });

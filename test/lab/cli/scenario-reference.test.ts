@@ -4,12 +4,12 @@ import { scenarioReference } from '../../../lab/cli/scenario-reference.ts';
 import { faultKinds } from '../../../lab/scenario/fault-settings.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 
-it('docs/scenario-reference.md is what `npm run schema` makes', () => {
+it('docs/scenario-reference.md matches the output of `npm run schema`', () => {
   const page = readFileSync(new URL('../../../docs/scenario-reference.md', import.meta.url), 'utf8');
   expect(page).toBe(scenarioReference());
 });
 
-it('has an example for every fault, and each is a scenario', () => {
+it('the scenario reference has a valid example for every kind of fault', () => {
   const page = scenarioReference();
   const examples = [...page.matchAll(/^### (\S+)\n[\s\S]*?```yaml\n([\s\S]*?)```/gm)];
   const faults = examples.map(([, fault = '', example = '']) => {

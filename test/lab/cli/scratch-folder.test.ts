@@ -5,14 +5,14 @@ import { scratchFolder } from '../../../lab/cli/scratch-folder.ts';
 import { PlaceRefused } from '../../../lab/world/processes/place-refused.ts';
 import { temporaryFolder } from './test-machine.ts';
 
-it('makes a folder with its parents, and says where none can be made and what it is for', () => {
+it('scratchFolder creates missing parents, and names the parent and the purpose when it fails', () => {
   const folder = temporaryFolder();
   const parent = join(folder, 'some', 'where');
-  const made = scratchFolder(parent, 'copy-', 'copies go there');
+  const made = scratchFolder(parent, 'copy-', 'temporary copies');
   expect(readdirSync(parent).map((name) => join(parent, name))).toEqual([made]);
   const file = join(folder, 'file');
   writeFileSync(file, '');
-  const refused = (): unknown => scratchFolder(file, 'copy-', 'copies go there');
+  const refused = (): unknown => scratchFolder(file, 'copy-', 'temporary copies');
   expect(refused).toThrow(PlaceRefused);
-  expect(refused).toThrow(`${file}: copies go there, and nothing can be written there (EEXIST`);
+  expect(refused).toThrow(`cannot create a directory in ${file} for temporary copies: EEXIST`);
 });

@@ -5,15 +5,15 @@ import { onTestFinished } from 'vitest';
 import type { Machine } from '../../../lab/cli/machine.ts';
 import { nodeMachine } from '../../../lab/cli/node-machine.ts';
 
-/** The real files, and a terminal that remembers; `interrupt` is Ctrl-C. */
+/** A CLI environment for tests. It uses real files and captures all output; `interrupt` simulates Ctrl-C. */
 export interface TestMachine extends Machine {
   readonly printed: string[];
   readonly complained: string[];
-  /** New files that it was told to keep. */
+  /** The files passed to `writeNewFile`, which are captured instead of written. */
   readonly kept: { readonly name: string; readonly text: string }[];
   nowMs: number;
   interrupt(): void;
-  /** Whether anything waits for Ctrl-C. */
+  /** Whether any Ctrl-C listener is registered. */
   listening(): boolean;
 }
 
@@ -56,7 +56,7 @@ export function testMachine(options: { liveColumns?: number } = {}): TestMachine
   };
 }
 
-/** A folder of the test's own, gone when the test is over. */
+/** Creates a temporary folder that is removed when the test finishes. */
 export function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-cli-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

@@ -8,20 +8,19 @@ import { temporaryFolder, testMachine } from './test-machine.ts';
 
 async function said(...words: string[]) {
   const machine = testMachine();
-  const code = await runProgram(words, machine, () => Promise.reject(new Error('nothing is run')));
+  const code = await runProgram(words, machine, () =>
+    Promise.reject(new Error('this test must not run a scenario')),
+  );
   const lines = machine.complained.join('').trimEnd().split('\n');
   return { code, first: lines[0], last: lines.at(-1) };
 }
 
 it.each([
   ['run baseline --world mars', '--world: found "mars", expected simulated or processes'],
-  [
-    'run baseline --toxiproxy http://localhost:1',
-    '--toxiproxy: only with --world processes; the simulated world has neither',
-  ],
+  ['run baseline --toxiproxy http://localhost:1', '--toxiproxy: requires --world processes'],
   [
     'run baseline --world processes --toxiproxy nowhere',
-    '--toxiproxy: found "nowhere", expected the address of its API, such as http://localhost:8474',
+    '--toxiproxy: found "nowhere", expected the URL of the Toxiproxy API, such as http://localhost:8474',
   ],
   [
     'run baseline --world processes --replica n2',
@@ -33,23 +32,23 @@ it.each([
   ],
   [
     'run baseline --world processes --jobs 2',
-    "--jobs: found 2, expected 1: runs on processes would take each other's time",
+    '--jobs: found 2, expected 1: parallel runs on real processes would slow each other down',
   ],
-  ['parity baseline --longest soon', '--longest: found "soon", expected whole minutes such as 2m'],
+  ['parity baseline --longest soon', '--longest: found "soon", expected a number of minutes such as 2m'],
   ['soak --time 3s', '--time: found "3s", expected 20s to 24h, such as 10m'],
   ['soak --time 25h', '--time: found "25h", expected 20s to 24h, such as 10m'],
-  ['soak --seed x', '--seed: found "x", expected a whole number'],
-])('`kontiki %s` says what is wrong, and runs nothing', async (written, mistake) => {
+  ['soak --seed x', '--seed: found "x", expected a non-negative integer'],
+])('`kontiki %s` reports the invalid option, and runs nothing', async (written, mistake) => {
   expect(await said(...written.split(' '))).toMatchObject({ code: 2, first: mistake });
 });
 
-it('a build that no replica can run is refused before anything runs', async () => {
+it('--replica refuses an unusable build before anything runs', async () => {
   const folder = temporaryFolder();
   for (const part of ['', 'storage', 'transport']) {
     mkdirSync(join(folder, 'dist/src', part), { recursive: true });
     writeFileSync(join(folder, 'dist/src', part, 'index.js'), '');
   }
-  const expected = 'expected one of Kontiki, with its packages installed';
+  const expected = 'expected a build of Kontiki with its dependencies installed';
   const run = () => said('run', 'baseline', '--world', 'processes', '--replica', `n2=${folder}`);
   expect((await run()).first).toBe(
     `--replica n2: the build in ${folder} cannot be run (it is another program): ${expected}`,
@@ -60,13 +59,13 @@ it('a build that no replica can run is refused before anything runs', async () =
   );
 });
 
-it('a machine that has no place for a run is told what to do', async () => {
+it('soak exits with 3 and suggests setting TMPDIR if the temporary directory is missing', async () => {
   const { TMPDIR } = process.env;
   const folder = temporaryFolder();
   process.env.TMPDIR = join(folder, 'none');
   try {
     const { code, first, last } = await said('soak', '--time', '20s');
-    expect([code, first]).toEqual([3, expect.stringContaining('faults on real processes for')]);
+    expect([code, first]).toEqual([3, expect.stringContaining('injecting faults into real processes for')]);
     expect(last).toMatch(
       /^a run needs a folder in .*none \(ENOENT.*\): set TMPDIR to one that can be written$/,
     );
@@ -76,7 +75,7 @@ it('a machine that has no place for a run is told what to do', async () => {
   }
 });
 
-it('a machine without time for its processes is told from a violation, and from a run that shows nothing', () => {
+it('the exit code is 4 for a busy machine, but 1 for a violation or an otherwise undecided run', () => {
   const violation = { checker: 'recovery-within', sentence: 'late', atMs: 1, undecided: true } as const;
   const busy = violatedRun({ world: 'processes', violation: { ...violation, withheld: true } });
   expect(codeOf([passedRun(), busy])).toBe(4);
