@@ -9,7 +9,7 @@ import type { PartialScenario, RepeatedStep } from './partial-scenario.ts';
 import type { Expectations, PartitionShape, Selector, TimelineStep } from './scenario.ts';
 import type { Path } from './yaml-document.ts';
 
-/** What only shows when two settings are seen together. */
+/** Finds conflicts between settings that are each valid by themselves. */
 export function crossChecks(scenario: PartialScenario): Contradiction[] {
   const { durationMs } = scenario;
   const size = sizeOf(scenario);
@@ -32,15 +32,16 @@ export function crossChecks(scenario: PartialScenario): Contradiction[] {
 function checkElectionTimeout({ electionTimeout, heartbeatMs, latency }: PartialScenario): Contradiction[] {
   if (electionTimeout === null) return [];
   const { fromMs, toMs } = electionTimeout;
-  // With equal timeouts candidates split the vote again and again (paper, 5.2).
+  // With equal timeouts, candidates split the vote repeatedly (Raft paper, section 5.2).
   if (fromMs === 0 || fromMs === toMs) {
     const example = Math.max(fromMs, 150);
-    const expected = `a range to draw from, above 0ms, such as ${formatDuration(example)}..${formatDuration(example * 2)}`;
+    const expected = `a range for randomized timeouts that starts above 0ms, such as ${formatDuration(example)}..${formatDuration(example * 2)}`;
     return [{ path: ['cluster', 'election-timeout'], expected }];
   }
   const found: Contradiction[] = [];
   const shortest = `the shortest election timeout (${formatDuration(fromMs)})`;
-  // One lost heartbeat must not depose a leader (paper, 5.6: broadcast time << election timeout).
+  // One lost heartbeat must not depose a leader (Raft paper, section 5.6: broadcast time << election
+  // timeout).
   if (heartbeatMs !== null && heartbeatMs * 2 > fromMs) {
     found.push({
       path: ['cluster', 'heartbeat'],
@@ -51,23 +52,23 @@ function checkElectionTimeout({ electionTimeout, heartbeatMs, latency }: Partial
     found.push({
       path: ['network', 'latency'],
       expected:
-        `a latency of less than ${formatDuration(Math.ceil(fromMs / 2))} one way, or a round trip outlasts ` +
-        `${shortest} and nobody is ever elected`,
+        `a one-way latency below ${formatDuration(Math.ceil(fromMs / 2))}; otherwise a round trip takes longer than ` +
+        `${shortest} and no leader is ever elected`,
     });
   }
   return found;
 }
 
-/** As the core would refuse them. */
+/** Rejects the combinations of memory limits that the Raft core would refuse. */
 function checkLimits({ limits }: PartialScenario): Contradiction[] {
   if (limits === null) return [];
   const { messageBytes, windowBytes, diskBacklogBytes } = limits;
   const path = ['cluster', 'limits'];
   if (windowBytes < messageBytes) {
-    return [{ path: [...path, 'window'], expected: `at least a message (${messageBytes}B)` }];
+    return [{ path: [...path, 'window'], expected: `at least \`limits.message\` (${messageBytes}B)` }];
   }
   if (diskBacklogBytes < windowBytes + messageBytes) {
-    const expected = `at least a window and a message (${windowBytes + messageBytes}B)`;
+    const expected = `at least \`limits.window\` plus \`limits.message\` (${windowBytes + messageBytes}B)`;
     return [{ path: [...path, 'disk-backlog'], expected }];
   }
   return [];
@@ -75,7 +76,7 @@ function checkLimits({ limits }: PartialScenario): Contradiction[] {
 
 function checkOverload({ overload, durationMs }: PartialScenario): Contradiction[] {
   if (!overload || durationMs === null || overload.atMs + overload.forMs <= durationMs) return [];
-  const expected = `an overload that is over before the run ends at ${formatDuration(durationMs)}`;
+  const expected = `an overload that ends before the run ends at ${formatDuration(durationMs)}`;
   return [{ path: ['workload', 'overload'], expected }];
 }
 
@@ -87,11 +88,11 @@ function checkTimes(path: Path, step: RepeatedStep, durationMs: number | null): 
   }
   if (times > 1 && fault.kind === 'membership' && fault.any === undefined) {
     return [
-      { path: [...path, 'every'], expected: 'no `every`: a membership is changed to another one once' },
+      { path: [...path, 'every'], expected: 'no `every`: a specific membership change cannot be repeated' },
     ];
   }
   if (times > 1 && step.forMs !== null && step.forMs >= everyMs) {
-    const expected = `longer than \`for\` (${formatDuration(step.forMs)}): each time ends before the next begins`;
+    const expected = `an interval longer than \`for\` (${formatDuration(step.forMs)}), so that each repetition ends before the next starts`;
     return [{ path: [...path, 'every'], expected }];
   }
   if (durationMs === null) return [];
@@ -99,7 +100,7 @@ function checkTimes(path: Path, step: RepeatedStep, durationMs: number | null): 
     return [
       {
         path: [...path, 'at'],
-        expected: `a moment before the end of the run at ${formatDuration(durationMs)}`,
+        expected: `a time before the run ends at ${formatDuration(durationMs)}`,
       },
     ];
   }
@@ -107,7 +108,7 @@ function checkTimes(path: Path, step: RepeatedStep, durationMs: number | null): 
   const lastAtMs = step.atMs + (times - 1) * everyMs;
   if (times > 1 && (lastAtMs >= durationMs || lastAtMs + lasts > durationMs)) {
     const expected =
-      `fewer: the last one starts at ${formatDuration(lastAtMs)}` +
+      `fewer repetitions: the last one starts at ${formatDuration(lastAtMs)}` +
       `${lasts === 0 ? '' : ` and ends at ${formatDuration(lastAtMs + lasts)}`}, and the run ends at ${formatDuration(durationMs)}`;
     return [{ path: [...path, 'times'], expected }];
   }
@@ -124,20 +125,23 @@ function checkTimes(path: Path, step: RepeatedStep, durationMs: number | null): 
   return [];
 }
 
-/** `it` is where the event happened that a fault waited for. */
+/**
+ * The selector `it` means the replica on which the step's `when` event occurred, so it is only valid in a
+ * step with `when`.
+ */
 function checkIt(path: Path, { fault, when }: RepeatedStep): Contradiction[] {
   if (when !== undefined) return [];
   const saying = (['on', 'from', 'demote', 'remove', 'update'] as const).filter((key) => {
     const selector: unknown = Reflect.get(fault, key);
     return typeof selector === 'object' && selector !== null && 'kind' in selector && selector.kind === 'it';
   });
-  const expected = 'a `when` beside `at`, or another selector than it';
+  const expected = 'a `when` in this step, or a selector other than `it`';
   return saying.map((key) => ({ path: [...path, fault.kind, key], expected }));
 }
 
-/** How large a cluster is. */
+/** The size of a cluster, against which selectors are validated. */
 interface ClusterSize {
-  /** Voters, at the most: the timeline may take spares in. */
+  /** The largest possible number of voters, including spares that the timeline may add. */
   readonly replicas: number;
   readonly machines: number;
 }
@@ -152,8 +156,8 @@ function checkSelector(path: Path, step: TimelineStep, size: ClusterSize): Contr
   const { fault } = step;
   if (fault.kind === 'membership') return [];
   const { on, kind } = fault;
-  // The cross-check does not know whether `on` was written out or was the shorthand; the path ends at
-  // the deepest of the two that the file has.
+  // The file may use the shorthand (`pause: leader`) instead of `on`. The error is reported at the longest
+  // prefix of this path that exists in the file.
   const at = [...path, kind, 'on'];
   const wrong = tooMany(on, size);
   if (wrong !== null) return [{ path: at, expected: wrong }];
@@ -172,7 +176,7 @@ function checkShape(path: Path, shape: PartitionShape, size: ClusterSize): Contr
   };
   switch (shape.shape) {
     case 'ring':
-      // In a ring of three everybody sees everybody.
+      // In a ring of three, every replica is still connected to every other.
       return isSmall(4);
     case 'bridge':
       return struck(shape.on, replicas) === 1
@@ -197,11 +201,11 @@ function checkOthers(
 ): Contradiction[] {
   const expected =
     tooMany(from, size) ??
-    (isSameOne(on, from) ? 'somebody else than `on`: no link leads from a replica to itself' : null);
+    (isSameOne(on, from) ? 'a replica other than `on`: a replica has no link to itself' : null);
   return expected === null ? [] : [{ path: [...path, 'from'], expected }];
 }
 
-/** Whether two selectors can only mean one and the same replica. */
+/** Whether both selectors always select the same single replica. */
 function isSameOne(one: Selector, other: Selector): boolean {
   if (one.kind === 'leader') return other.kind === 'leader';
   if (one.kind !== 'ids' || other.kind !== 'ids') return false;
@@ -217,10 +221,10 @@ function tooMany(on: Selector, { replicas, machines }: ClusterSize): string | nu
       return strangers.length === 0 ? null : `ids from ${rangeOf(known)}; not ${strangers.join(', ')}`;
     }
     case 'followers':
-      if (replicas === 1) return `a selector other than followers; ${cluster}, and it leads`;
+      if (replicas === 1) return `a selector other than followers; ${cluster}, which is the leader`;
       return on.count === 'all' || on.count < replicas
         ? null
-        : `at most ${replicas - 1} follower${replicas === 2 ? '' : 's'}; ${cluster}, and one of them leads`;
+        : `at most ${replicas - 1} follower${replicas === 2 ? '' : 's'}; ${cluster}, and one of them is the leader`;
     case 'random':
       return on.count <= replicas ? null : `at most ${replicas} at random; ${cluster}`;
     default:
@@ -228,7 +232,7 @@ function tooMany(on: Selector, { replicas, machines }: ClusterSize): string | nu
   }
 }
 
-/** How many replicas are struck at most. */
+/** Returns the largest number of replicas that the selector can select. */
 function struck(on: Selector, replicas: number): number {
   switch (on.kind) {
     case 'ids':
@@ -249,7 +253,9 @@ function struck(on: Selector, replicas: number): number {
   }
 }
 
-/** A bound that no fault of the timeline can put to the test would always hold, and mean nothing. */
+/**
+ * Rejects expectations that no fault in the timeline can test. They would always hold, and so prove nothing.
+ */
 function checkExpectations(expect: Expectations, scenario: PartialScenario): Contradiction[] {
   const lacks = (...kinds: readonly string[]): boolean =>
     scenario.timelineComplete && !scenario.timeline.some(({ step }) => kinds.includes(step.fault.kind));
@@ -263,9 +269,12 @@ function checkExpectations(expect: Expectations, scenario: PartialScenario): Con
   const isRotting = ({ step: { fault } }: PartialScenario['timeline'][number]): boolean =>
     fault.kind === 'disk' && fault.how === 'rots';
   if (expect.damageRepaired && scenario.timelineComplete && !scenario.timeline.some(isRotting))
-    demand('damage-repaired', 'rot in the timeline to test it');
+    demand('damage-repaired', 'a `rot` fault in the timeline to test it');
   if (expect.snapshotResumed && lacks('partition', 'crash', 'close', 'pause')) {
-    demand('snapshot-resumed', 'a fault in the timeline that takes the leader away from a transfer');
+    demand(
+      'snapshot-resumed',
+      'a fault in the timeline that can interrupt the leader during a snapshot transfer',
+    );
   }
   if (
     expect.newLeaderWithinMs !== null &&
@@ -283,7 +292,7 @@ function checkExpectations(expect: Expectations, scenario: PartialScenario): Con
     demand('overload-refused', 'an overload in the workload to test it');
   }
   if (expect.membershipWithinMs !== null && lacks('membership')) {
-    demand('membership-within', 'a change of the membership in the timeline to test it');
+    demand('membership-within', 'a membership change in the timeline to test it');
   }
   return found;
 }

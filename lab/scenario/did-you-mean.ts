@@ -1,4 +1,4 @@
-/** The one of `words` that `found` is most likely a misspelling of, or null when none is near. */
+/** Returns the word in `words` that `found` most likely misspells, or null if none is close enough. */
 export function didYouMean(found: string, words: readonly string[]): string | null {
   const wanted = fold(found);
   let best: { word: string; distance: number } | null = null;
@@ -11,7 +11,10 @@ export function didYouMean(found: string, words: readonly string[]): string | nu
   return best.distance <= tolerated ? best.word : null;
 }
 
-/** `electionTimeout`, `election_timeout` and `election-timeout` are one word to a human. */
+/**
+ * Normalizes case and separators, so that `electionTimeout`, `election_timeout` and `election-timeout`
+ * compare equal.
+ */
 function fold(word: string): string {
   return word
     .slice(0, 64)
@@ -20,7 +23,10 @@ function fold(word: string): string {
     .toLowerCase();
 }
 
-/** Insertions, deletions, substitutions and swaps of neighbours (optimal string alignment). */
+/**
+ * Counts insertions, deletions, substitutions and swaps of adjacent characters (optimal string alignment
+ * distance).
+ */
 function editDistance(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, j) => j);

@@ -3,35 +3,38 @@ import type { DiskOperation, DiskTrouble, DurationRange, Fault, RottenFiles } fr
 import { durationRange, flag, section, selector, size, wellFormed, wholeNumber, word } from './settings.ts';
 
 const troubles = ['fail', 'hang', 'latency', 'full', 'rot'] as const;
-const placesExpected = 'a whole number from 1 to 1000, or all';
-const fullExpected = 'true, or how much is left, such as 64KiB';
+const placesExpected = 'an integer from 1 to 1000, or all';
+const fullExpected = 'true, or the remaining free space, such as 64KiB';
 
-/** A disk does one thing at a time: two faults in the timeline make two troubles of it. */
+/**
+ * The schema of a disk fault. Each fault has exactly one failure mode; to combine two, use two timeline
+ * steps.
+ */
 export const disk = section({
   on: selector,
   fail: word(['read', 'write', 'sync'])
     .optional()
-    .describe('Which operation of the disk fails. It ends by itself: no `for`.'),
+    .describe('The disk operation that fails. This fault ends by itself, so it takes no `for`.'),
   times: wholeNumber(1, 1_000_000)
     .optional()
-    .describe('How many of the next such operations fail. Default: 1.'),
-  hang: flag().optional().describe('Nothing that is asked of the disk is answered before the end.'),
-  latency: durationRange().optional().describe('Of each of its operations, until the end.'),
+    .describe('The number of consecutive operations that `fail` makes fail. Default: 1.'),
+  hang: flag().optional().describe('The disk completes no operation until the fault ends.'),
+  latency: durationRange().optional().describe('The latency of each disk operation until the fault ends.'),
   full: z
     .union([flag(), size()], { error: fullExpected })
     .optional()
-    .describe('Nothing more fits, or only so much, until the end.'),
+    .describe('The disk has no free space (`true`), or only this much, until the fault ends.'),
   rot: word(['blocks', 'hard-state', 'identity', 'mark', 'floor', 'snapshots'])
     .optional()
     .describe(
-      'Which durable files change in random places: bits flip, sectors read as zeros; LevelDB loses records, brings ' +
-        'older ones back or opens empty. It stays as it is: no `for`.',
+      'Which stored files are corrupted at random positions: bits flip and sectors read as zeros; LevelDB loses records, ' +
+        'reverts to older ones or opens empty. The corruption is permanent, so this fault takes no `for`.',
     ),
   places: z
     .union([wholeNumber(1, 1000), z.literal('all')], { error: placesExpected })
     .optional()
     .describe(
-      'How many places rot on each disk; `all`: nothing is left of these files, and a LevelDB does not open any more. ' +
+      'How many positions `rot` corrupts on each disk. `all` destroys the files entirely, and a LevelDB no longer opens. ' +
         'Default: 1.',
     ),
 })
@@ -53,9 +56,13 @@ export const disk = section({
   })
   .transform(({ on, ...settings }): Fault => ({ kind: 'disk', on, ...troubleOf(settings) }))
   .meta({ oneOf: troubles.map((one) => ({ required: [one] })) })
-  .describe('The disks of the selected replicas fail, hang, are slow or full, or rot.');
+  .describe(
+    'Makes the disks of the selected replicas fail, hang, slow down, fill up, or corrupt stored data.',
+  );
 
-/** The refinements have complained where there is not exactly one. */
+/**
+ * Converts the settings to a disk fault. The schema has already checked that exactly one failure mode is set.
+ */
 function troubleOf(settings: {
   readonly fail?: DiskOperation | undefined;
   readonly times?: number | undefined;

@@ -3,31 +3,37 @@ import type { DurationRange } from './scenario.ts';
 
 export const durationExpected = 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m';
 export const durationRangeExpected = 'a duration such as 5ms, or a range such as 150ms..300ms';
-export const offsetExpected = 'a duration forwards or backwards, such as 600ms or -600ms';
+export const offsetExpected = 'a positive or negative duration, such as 600ms or -600ms';
 
-/** For the JSON Schema: what an editor may check without us. */
+/** Patterns for the JSON Schema, so that editors can validate durations without this parser. */
 export const durationPattern = `^${duration()}$`;
 export const durationRangePattern = `^${duration()}( *\\.\\. *${duration()})?$`;
 export const offsetPattern = `^[+-]?${duration()}$`;
 
-/** Nothing in a scenario lasts longer than a day. */
+/** The longest duration that a scenario allows: one day. */
 const DURATION_MAX_MS = 24 * 60 * 60 * 1000;
 
-/** `150ms`, `1.5s`, `2m` -> whole milliseconds, 0 up to a day. */
+/**
+ * Parses a duration such as `150ms`, `1.5s` or `2m` into an integer number of milliseconds, from 0 up to one
+ * day.
+ */
 export function parseDuration(text: string): Parsed<number> {
   const match = /^(\d{1,12})(?:\.(\d{1,6}))?(ms|s|m)$/.exec(text.trim());
   if (!match) return expected(missingUnit(text) ?? durationExpected);
   const [, whole = '', fraction = '', unit = ''] = match;
   const unitMs = unit === 'ms' ? 1 : unit === 's' ? 1000 : 60_000;
-  // In integers, so that 1.005s is 1005 ms and not what floating point makes of it.
+  // Compute with integers, so that 1.005s is exactly 1005 ms, with no floating-point error.
   const scale = 10 ** fraction.length;
   const scaled = Number(fraction) * unitMs;
-  if (scaled % scale !== 0) return expected('whole milliseconds; the lab has no finer time');
+  if (scaled % scale !== 0) return expected('a multiple of 1ms, the finest resolution of a scenario');
   const ms = Number(whole) * unitMs + scaled / scale;
-  return ms <= DURATION_MAX_MS ? parsed(ms) : expected('a duration of at most 1440m, one day');
+  return ms <= DURATION_MAX_MS ? parsed(ms) : expected('a duration of at most 1440m (one day)');
 }
 
-/** `150ms..300ms`, both ends inclusive; a single duration is a range of one value. */
+/**
+ * Parses a range such as `150ms..300ms`, with both ends inclusive. A single duration is a range with equal
+ * ends.
+ */
 export function parseDurationRange(text: string): Parsed<DurationRange> {
   const ends = text.split('..');
   const [first = '', second = first] = ends;
@@ -39,12 +45,12 @@ export function parseDurationRange(text: string): Parsed<DurationRange> {
     return expected(reason === durationExpected ? durationRangeExpected : reason);
   }
   if (from.value > to.value) {
-    return expected(`the shorter end first: ${second.trim()}..${first.trim()}`);
+    return expected(`the shorter duration first: ${second.trim()}..${first.trim()}`);
   }
   return parsed({ fromMs: from.value, toMs: to.value });
 }
 
-/** A duration with a sign. */
+/** Parses a duration with an optional sign into milliseconds. */
 export function parseOffset(text: string): Parsed<number> {
   const trimmed = text.trim();
   const backwards = trimmed.startsWith('-');
@@ -55,7 +61,10 @@ export function parseOffset(text: string): Parsed<number> {
   return parsed(backwards && duration.value > 0 ? -duration.value : duration.value);
 }
 
-/** The shortest text that `parseDuration` (or, when negative, `parseOffset`) reads as this many milliseconds. */
+/**
+ * Formats milliseconds as a short text that `parseDuration` (or `parseOffset`, if negative) parses back to
+ * the same value.
+ */
 export function formatDuration(ms: number): string {
   if (ms < 0) return `-${formatDuration(-ms)}`;
   if (ms < 1000) return `${ms}ms`;

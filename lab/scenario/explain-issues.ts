@@ -3,13 +3,16 @@ import { didYouMean } from './did-you-mean.ts';
 import type { Mistake } from './mistakes.ts';
 import type { Path, YamlDocument } from './yaml-document.ts';
 
-/** An issue at its full path, out of whatever unions it was found in. */
+/** A zod issue with its full path, extracted from any unions that contained it. */
 export interface FlatIssue {
   readonly path: Path;
   readonly issue: z.core.$ZodIssue;
 }
 
-/** A value that fits no branch of a union gives the issues of the branch that was meant. */
+/**
+ * Flattens zod issues. If a value matches no branch of a union, returns the issues of the branch that the
+ * author evidently intended.
+ */
 export function flattenIssues(issues: readonly z.core.$ZodIssue[], above: Path = []): FlatIssue[] {
   return issues.flatMap((issue) => {
     const path = [...above, ...issue.path];
@@ -18,7 +21,10 @@ export function flattenIssues(issues: readonly z.core.$ZodIssue[], above: Path =
   });
 }
 
-/** What zod found wrong with a document, in the words of whoever wrote the file. */
+/**
+ * Converts a zod issue into validation problems that refer to the keys, values and positions in the YAML
+ * file.
+ */
 export function explainIssue(document: YamlDocument, { path, issue }: FlatIssue): Mistake[] {
   if (issue.code === 'unrecognized_keys') {
     return issue.keys.map((key) => ({
@@ -36,7 +42,7 @@ export function explainIssue(document: YamlDocument, { path, issue }: FlatIssue)
       where: formatPath(path),
       found: describeFound(value),
       expected: mappingWanted
-        ? `a mapping with keys out of ${issue.message.replace('one of ', '')}`
+        ? `a mapping with any of the keys ${issue.message.replace('one of ', '')}`
         : suggest(issue.message, value),
     },
   ];
@@ -50,7 +56,7 @@ export function formatPath(path: Path): string {
     .replace(/^\./, '');
 }
 
-/** A value in a few words. */
+/** Describes a value briefly, for the "found ..." part of an error message. */
 export function describeFound(value: unknown): string {
   if (value === undefined || value === null) return 'nothing';
   if (Array.isArray(value)) {
@@ -66,7 +72,10 @@ export function describeFound(value: unknown): string {
   return typeof value === 'string' ? JSON.stringify(clip(value)) : clip(String(value));
 }
 
-/** The branch whose kind of value was written: `{on: ...}` is meant as a mapping, even a wrong one. */
+/**
+ * Returns the issues of the only union branch whose type matches the value, or null. For example, `{on: ...}`
+ * is intended as a mapping even if its contents are invalid.
+ */
 function meantBranch(branches: readonly z.core.$ZodIssue[][]): readonly z.core.$ZodIssue[] | null {
   const meant = branches.filter((issues) => !issues.some(isOtherKind));
   return meant.length === 1 ? (meant[0] ?? null) : null;

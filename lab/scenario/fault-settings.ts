@@ -23,22 +23,24 @@ import { stateMachine } from './state-machine-settings.ts';
 
 const wholePartition = section({
   on: selector.optional(),
-  from: selector.optional().describe('From whom the selected replicas are cut off. Default: all others.'),
+  from: selector
+    .optional()
+    .describe('The replicas from which the selected replicas are cut off. Default: all others.'),
   direction: word(['both', 'outgoing', 'incoming'])
     .optional()
     .describe(
-      'Which messages of the selected replicas are lost: both ways (the default), what they send, what they get.',
+      'Which messages of the selected replicas are dropped: both directions (the default), outgoing only, or incoming only.',
     ),
   shape: word(partitionShapes)
     .optional()
     .describe(
-      'bridge: two halves that do not see each other, and one replica (`on`; by default any) that sees both. ' +
-        'ring: each replica sees only its two neighbours. Left out: `on` is cut off.',
+      '`bridge`: two halves that cannot reach each other, and one replica (`on`; random by default) that reaches both. ' +
+        '`ring`: each replica reaches only its two neighbours. Without a shape, `on` is cut off.',
     ),
   flap: durationRange()
     .optional()
     .describe(
-      'The links are cut and whole by turns, each drawn from it. Left out: they are cut until the end.',
+      'The links alternate between down and up, and each period is sampled from this range. Default: they stay down until the fault ends.',
     ),
 })
   .refine(({ on, shape }) => on !== undefined || shape !== undefined, {
@@ -47,17 +49,17 @@ const wholePartition = section({
     when: wellFormed,
   })
   .refine(({ on, shape }) => on === undefined || shape !== 'ring', {
-    error: 'no `on`: in a ring all replicas are alike',
+    error: 'no `on`: a ring affects all replicas equally',
     path: ['on'],
     when: wellFormed,
   })
   .refine(({ from, shape }) => from === undefined || shape === undefined, {
-    error: 'no `from`: the shape says who sees whom',
+    error: 'no `from`: the shape determines which replicas are connected',
     path: ['from'],
     when: wellFormed,
   })
   .refine(({ direction, shape }) => direction === undefined || shape === undefined, {
-    error: 'no `direction`: a shape cuts both ways',
+    error: 'no `direction`: a shape cuts links in both directions',
     path: ['direction'],
     when: wellFormed,
   })
@@ -73,7 +75,9 @@ const partition = z
     ],
     { error: 'a selector such as leader, a shape such as bridge, or a mapping with `on` or `shape`' },
   )
-  .describe('Cuts links: the selected replicas off from all others or from some, or in a shape.');
+  .describe(
+    'Partitions the network: cuts the selected replicas off from some or all others, or cuts links to form a shape.',
+  );
 
 function partitionOf({
   flap,
@@ -95,7 +99,7 @@ function shapeOf({
 }): PartitionShape {
   if (shape === 'ring') return { shape, on: { kind: 'all' } };
   if (shape === 'bridge') return { shape, on: on ?? { kind: 'random', count: 1 } };
-  // The refinements have complained where `on` is missing.
+  // The schema has already checked that `on` is present here.
   return {
     shape: 'cut-off',
     on: on ?? { kind: 'all' },
@@ -109,12 +113,12 @@ const network = section({
   from: selector
     .optional()
     .describe(
-      'Only the links between them and the selected replicas, as between two sites. Default: all links.',
+      'Affect only the links between these replicas and those in `on`, as between two sites. Default: all links of `on`.',
     ),
-  latency: durationRange().optional().describe('One way, drawn anew for each message.'),
-  loss: percentage().optional().describe('Of messages.'),
-  duplicate: percentage().optional().describe('Of messages.'),
-  bandwidth: size('1B').optional().describe('How much passes each link in a second.'),
+  latency: durationRange().optional().describe('The one-way latency, sampled for each message.'),
+  loss: percentage().optional().describe('The percentage of messages that are dropped.'),
+  duplicate: percentage().optional().describe('The percentage of messages that are duplicated.'),
+  bandwidth: size('1B').optional().describe('The bandwidth of each link, per second.'),
 })
   .refine(({ on: _on, from: _from, ...bad }) => Object.values(bad).some((one) => one !== undefined), {
     error: 'at least one of latency, loss, duplicate and bandwidth',
@@ -131,12 +135,16 @@ const network = section({
       ...(fault.bandwidth === undefined ? {} : { bytesPerSecond: fault.bandwidth }),
     }),
   )
-  .describe('Worse links from and to the selected replicas; what is left out stays as it is.');
+  .describe(
+    'Degrades the links to and from the selected replicas. Omitted settings keep their current values.',
+  );
 
 const clock = section({
   on: selector,
-  offset: offset().optional().describe('How far both clocks of the replica jump; back again at the end.'),
-  rate: rate().optional().describe('How fast the clocks run; 1.0 is true.'),
+  offset: offset()
+    .optional()
+    .describe('How far the wall clock and the monotonic clock jump. They jump back when the fault ends.'),
+  rate: rate().optional().describe('The speed of the clocks relative to true time; 1.0 is accurate.'),
 })
   .refine((fault) => (fault.offset ?? 0) !== 0 || (fault.rate ?? 1000) !== 1000, {
     error: 'an offset other than 0ms or a rate other than 1.0',
@@ -150,31 +158,33 @@ const clock = section({
       ratePerMille: fault.rate ?? 1000,
     }),
   )
-  .describe('Moves the clocks of the selected replicas, or runs them too fast or too slow.');
+  .describe('Shifts the clocks of the selected replicas, or makes them run too fast or too slow.');
 
 const crash = strikes(
   section({
     on: selector,
-    power: flag().default(false).describe('A power cut: what was not synced is lost or torn.'),
-    moves: flag().default(false).describe('It restarts at an address that nobody had before.'),
+    power: flag().default(false).describe('Simulate power loss: unsynced writes are lost or torn.'),
+    moves: flag().default(false).describe('The replica restarts at a new, previously unused address.'),
   }),
   { power: false, moves: false },
 )
   .transform(({ moves, ...fault }): Fault => ({ kind: 'crash', ...fault, ...(moves ? { moves } : {}) }))
-  .describe('The process dies; it restarts at the end.');
+  .describe('Kills the process. It restarts when the fault ends.');
 
 const close = strikes(section({ on: selector }), {})
   .transform((fault): Fault => ({ kind: 'close', ...fault }))
-  .describe('The replica is closed, as for an upgrade, and its process has to end; it restarts at the end.');
+  .describe(
+    'Closes the replica gracefully, as for an upgrade, and requires its process to exit. It restarts when the fault ends.',
+  );
 
 const pause = strikes(section({ on: selector }), {})
   .transform((fault): Fault => ({ kind: 'pause', ...fault }))
-  .describe('The process stands still, as under SIGSTOP.');
+  .describe('Pauses the process, as SIGSTOP does.');
 
 const suspend = strikes(section({ on: selector }), {})
   .transform((fault): Fault => ({ kind: 'suspend', ...fault }))
   .describe(
-    'The machine is suspended: its monotonic clock stands still, and its wall clock jumps at the end.',
+    'Suspends the machine: its monotonic clock stops, and its wall clock jumps forward when the fault ends.',
   );
 
 const wipe = strikes(
@@ -182,36 +192,42 @@ const wipe = strikes(
     on: selector,
     joins: flag()
       .default(false)
-      .describe('It restarts with `join` and the members of the time, not with the flags it had.'),
+      .describe(
+        'The replica restarts with `join` set to the current members, instead of its original options.',
+      ),
   }),
   { joins: false },
 )
   .transform(({ joins, ...fault }): Fault => ({ kind: 'wipe', ...fault, ...(joins ? { joins } : {}) }))
-  .describe('The process dies and its disk is emptied; it restarts at the end, with the flags it had.');
+  .describe(
+    'Kills the process and erases its disk. It restarts with its original options when the fault ends.',
+  );
 
 const handOver = strikes(section({ on: selector }), {})
   .transform((fault): Fault => ({ kind: 'hand-over', ...fault }))
   .describe(
-    'An operator has the leader hand over to this replica. The leader may refuse. It ends by itself: no `for`.',
+    'Asks the leader to transfer leadership to the selected replica. The leader may refuse. This fault ends by itself, so it takes no `for`.',
   );
 
 const membershipKinds = ['add', 'add-learners', 'promote', 'demote', 'remove', 'replace', 'update'] as const;
 
 const membership = section({
-  add: replicaIds().optional().describe('Machines that become voters; spares start now.'),
-  'add-learners': replicaIds().optional().describe('Machines that become learners; spares start now.'),
-  promote: replicaIds().optional().describe('Learners that become voters.'),
-  demote: selector.optional().describe('Voters that become learners.'),
-  remove: selector.optional().describe('Members that leave.'),
+  add: replicaIds().optional().describe('Machines to add as voters. Spares are started at this point.'),
+  'add-learners': replicaIds()
+    .optional()
+    .describe('Machines to add as learners. Spares are started at this point.'),
+  promote: replicaIds().optional().describe('Learners to promote to voters.'),
+  demote: selector.optional().describe('Voters to demote to learners.'),
+  remove: selector.optional().describe('Members to remove.'),
   replace: replacements()
     .optional()
-    .describe('Members that leave, each with the machine that takes its place.'),
-  update: selector.optional().describe('Members whose metadata changes.'),
+    .describe('Members to remove, each mapped to the machine that replaces it.'),
+  update: selector.optional().describe('Members whose metadata is updated.'),
   any: wholeNumber(1, 10)
     .optional()
     .describe(
-      'Instead of all that: so many steps in one change, drawn from what is legal when it is asked for. Three voters are ' +
-        'left, or as many as there are.',
+      'Instead of the settings above, make this many random steps in one change, chosen from those valid at the time. At least three ' +
+        'voters remain, or all of them if there are fewer.',
     ),
 })
   .refine((wish) => wish.any !== undefined || membershipKinds.some((kind) => wish[kind] !== undefined), {
@@ -219,7 +235,7 @@ const membership = section({
     when: wellFormed,
   })
   .refine((wish) => wish.any === undefined || membershipKinds.every((kind) => wish[kind] === undefined), {
-    error: `no \`any\` beside ${membershipKinds.join(', ')}`,
+    error: `no \`any\` together with ${membershipKinds.join(', ')}`,
     path: ['any'],
     when: wellFormed,
   })
@@ -237,8 +253,8 @@ const membership = section({
     }),
   )
   .describe(
-    'One change of the membership, asked for as an operator does: again until it is done. Changes wait for each other. ' +
-      'What is not legal any more when it is asked for is left out. It ends by itself: no `for`.',
+    'Requests one membership change and, as an operator would, retries until it completes. Changes run one at a time. ' +
+      'Parts that are no longer valid by then are skipped. This fault ends by itself, so it takes no `for`.',
   );
 
 export const faultKinds = [
@@ -268,24 +284,30 @@ export const triggers = [
   'storage-opened',
 ] as const satisfies readonly TriggerName[];
 
-/** One item of the timeline, without the line it stands on. */
+/** The schema of one timeline step. The parser adds the line number afterwards. */
 export const step = section({
-  at: duration({ positive: false }).describe('When the fault starts, counted from the first leader on.'),
+  at: duration({ positive: false }).describe(
+    'When the fault starts, measured from the election of the first leader.',
+  ),
   for: duration({ positive: true })
     .optional()
-    .describe('How long it lasts. Left out: until the end of the run, or momentary by nature.'),
+    .describe(
+      'How long the fault lasts. Default: until the end of the run, unless the fault ends by itself.',
+    ),
   every: duration({ positive: true })
     .optional()
-    .describe('From one time it starts to the next, where it comes several `times`.'),
-  times: wholeNumber(2, 10_000).optional().describe('How often it comes, once `every` so long.'),
+    .describe('The interval between the starts of a repeated fault. Requires `times`.'),
+  times: wholeNumber(2, 10_000)
+    .optional()
+    .describe('How many times the fault is injected. Requires `every`.'),
   when: word(triggers)
     .optional()
     .describe(
-      'The fault waits for this to happen anywhere, from `at` on; `it` is the replica where it does. Each time sets off one fault.',
+      'From `at` on, wait for this event on any replica before injecting the fault. The selector `it` means that replica. Each event triggers one fault.',
     ),
   burst: wholeNumber(1, 10_000)
     .optional()
-    .describe('So many writes are sent to the leader at once, up to 5 ms before the fault strikes.'),
+    .describe('Send this many writes to the leader at once, up to 5 ms before the fault is injected.'),
   partition: partition.optional(),
   network: network.optional(),
   disk: disk.optional(),
@@ -304,19 +326,19 @@ export const step = section({
     when: wellFormed,
   })
   .refine(({ every, times }) => every === undefined || times !== undefined, {
-    error: '`times` beside `every`',
+    error: '`times` together with `every`',
     path: ['every'],
     when: wellFormed,
   })
   .refine(({ every, times }) => times === undefined || every !== undefined, {
-    error: '`every` beside `times`',
+    error: '`every` together with `times`',
     path: ['times'],
     when: wellFormed,
   })
   .transform((item) => {
     const kind = faultKinds.find((one) => item[one] !== undefined);
     const fault = kind && item[kind];
-    // The refinement above has complained where there is none.
+    // The refinement above has already reported a step without a fault.
     if (fault === undefined) return z.NEVER;
     const { at: atMs, for: forMs = null, every: everyMs = 0, times = 1, burst, when } = item;
     return {
@@ -331,7 +353,9 @@ export const step = section({
   })
   .meta({ oneOf: faultKinds.map((kind) => ({ required: [kind] })) });
 
-/** A fault whose settings all have defaults may be written as its selector alone: `partition: leader`. */
+/**
+ * Lets a fault whose other settings all have defaults be written as just its selector, as in `crash: leader`.
+ */
 function strikes<Full extends z.ZodType<{ on: Selector }>, Defaults extends object>(
   full: Full,
   defaults: Defaults,

@@ -1,32 +1,43 @@
 import type { Fault, RottenFiles } from './scenario.ts';
 
-/** Why a fault is over by itself, so that no end of it is to be written; null when it lasts until it is healed. */
+/**
+ * Returns the reason why a fault takes no `for` duration, for an error message. Returns null if the fault
+ * lasts until it is healed.
+ */
 export function whyMomentary(fault: Fault): string | null {
-  if (fault.kind === 'membership') return 'a change of the membership ends when it is done';
-  if (fault.kind === 'hand-over') return 'a hand-over of leadership ends by itself';
+  if (fault.kind === 'membership') return 'a membership change ends when it completes';
+  if (fault.kind === 'hand-over') return 'a leadership transfer ends by itself';
   if (fault.kind === 'state-machine' && fault.how === 'throws')
-    return 'it ends by itself after `throw` commands';
+    return 'this fault ends by itself after the number of commands in `throw`';
   if (fault.kind !== 'disk') return null;
-  if (fault.how === 'rots') return 'what has rotten stays so, until it is repaired';
-  return fault.how === 'fails' ? 'a disk fault ends by itself after `times` operations' : null;
+  if (fault.how === 'rots') return 'corrupted data stays corrupted until it is repaired';
+  return fault.how === 'fails'
+    ? 'this disk fault ends by itself after the number of operations in `times`'
+    : null;
 }
 
-/** Whether it leaves less room on a disk. */
+/** Whether the fault reduces the free space on a disk. */
 export function fillsDisk(fault: Fault): boolean {
   return fault.kind === 'disk' && fault.how === 'fills';
 }
 
-/** Whether what a replica had promised is in these files: without them it is another server. */
+/**
+ * Whether these files hold the durable state behind a replica's votes and acknowledgements. A replica that
+ * loses them must rejoin as a new server.
+ */
 export function holdPromises(files: RottenFiles): boolean {
   return files === 'hard-state' || files === 'identity' || files === 'floor';
 }
 
-/** Whether it makes writes fail, so that a storage has to be reopened. */
+/** Whether the fault makes disk operations fail, which forces the replica to reopen its storage. */
 export function failsWrites(fault: Fault): boolean {
   return fillsDisk(fault) || (fault.kind === 'disk' && fault.how === 'fails');
 }
 
-/** Whether only a process can feel it: it is no fault for a replica that is down all the while. */
+/**
+ * Whether the fault affects only a running process, and so has no effect on a replica that is down for its
+ * whole duration.
+ */
 export function needsProcess(fault: Fault): boolean {
   switch (fault.kind) {
     case 'partition':

@@ -1,19 +1,22 @@
 import type { Contradiction } from './contradiction.ts';
 import type { PartialScenario } from './partial-scenario.ts';
 
-/** With several groups everybody is a member of each, from the beginning to the end. */
+/**
+ * Rejects settings that are not supported with several groups, where every replica is a member of every group
+ * for the whole run.
+ */
 export function checkGroups({ groups, spares, timeline, expect }: PartialScenario): Contradiction[] {
   if (groups === null || groups === 1) return [];
   const found: Contradiction[] = [];
   if (spares !== null && spares > 0) {
     found.push({
       path: ['cluster', 'spares'],
-      expected: 'none with several `groups`: their members stay the same',
+      expected: 'no spares with several `groups`, because their membership is fixed',
     });
   }
   for (const { path, step } of timeline) {
     if (step.fault.kind !== 'membership') continue;
-    const expected = 'another fault with several `groups`: their members stay the same';
+    const expected = 'no membership change with several `groups`, because their membership is fixed';
     found.push({ path: [...path, 'membership'], expected });
   }
   const ofOneGroup = { 'stale-read': expect?.staleRead, 'damage-repaired': expect?.damageRepaired };
@@ -21,7 +24,8 @@ export function checkGroups({ groups, spares, timeline, expect }: PartialScenari
     if (isAsked !== true) continue;
     found.push({
       path: ['expect', key],
-      expected: 'no such demand with several `groups`: any of them may show it, or none',
+      expected:
+        'this expectation only with a single group: with several `groups`, any or none of them may meet it',
     });
   }
   return found;

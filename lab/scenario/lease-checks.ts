@@ -2,14 +2,20 @@ import type { Contradiction } from './contradiction.ts';
 import type { PartialScenario } from './partial-scenario.ts';
 import type { TimelineStep } from './scenario.ts';
 
-/** By how much the clock of this fault and a true one drift apart, in thousandths; 0 for any other fault. */
+/**
+ * Returns the drift between a clock under this fault and an accurate clock, in thousandths. Returns 0 for
+ * other kinds of fault.
+ */
 export function driftPerMille({ fault }: Pick<TimelineStep, 'fault'>): number {
   if (fault.kind !== 'clock') return 0;
   const { ratePerMille } = fault;
   return ratePerMille < 1000 ? 1000 - ratePerMille : 1000 - Math.floor(1_000_000 / ratePerMille);
 }
 
-/** Whether no two clocks drift apart by more than the replicas were told. */
+/**
+ * Whether the clock faults in a timeline keep the drift between any two clocks within the bound that the
+ * replicas are configured with.
+ */
 export function keepToDrift(
   timeline: readonly Pick<TimelineStep, 'fault'>[],
   declaredPerMille: number,
@@ -21,17 +27,23 @@ export function keepToDrift(
   return Math.min(...rates) * 1000 >= Math.max(...rates) * (1000 - declaredPerMille);
 }
 
-/** A lease stands on a declared bound, and only what breaks the bound can make a read stale. */
+/**
+ * Checks the lease settings. Lease reads need a declared bound on clock drift, and a stale read can only be
+ * expected if a clock fault exceeds that bound.
+ */
 export function checkLeases(scenario: PartialScenario): Contradiction[] {
   const { clockDriftPerMille: declared, reads, expect, timeline, timelineComplete } = scenario;
   const found: Contradiction[] = [];
   if (reads === 'lease' && declared === undefined) {
-    const expected = 'a `clock-drift` of the cluster, such as 10%, or no reads by a lease';
+    const expected = '`cluster.clock-drift` to be set, for example to 10%, because lease reads depend on it';
     found.push({ path: ['workload', 'reads'], expected });
   }
   if (expect?.staleRead !== true) return found;
   if (reads === 'linearizable') {
-    found.push({ path: ['expect', 'stale-read'], expected: '`reads: lease`: no other read is ever stale' });
+    found.push({
+      path: ['expect', 'stale-read'],
+      expected: '`reads: lease` in the workload, because only lease reads can be stale',
+    });
   } else if (typeof declared === 'number' && timelineComplete) {
     if (timeline.some(({ step }) => driftPerMille(step) > declared)) return found;
     const expected = `a clock fault in the timeline that drifts by more than the declared ${declared / 10}%`;

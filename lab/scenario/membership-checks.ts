@@ -5,8 +5,8 @@ import type { MembershipWish, Selector } from './scenario.ts';
 import type { Path } from './yaml-document.ts';
 
 /**
- * Follows the changes of the membership through the timeline, as far as they name ids: once a change
- * names whoever leads, nobody knows before the run who is left.
+ * Validates membership changes by tracking the set of members through the timeline. Tracking stops at the
+ * first change whose outcome is only known at run time, such as `remove: leader`.
  */
 export function checkMembership(scenario: PartialScenario): Contradiction[] {
   const { replicas, spares, timeline } = scenario;
@@ -22,7 +22,7 @@ export function checkMembership(scenario: PartialScenario): Contradiction[] {
     const wrong = checkWish(at, fault, machines, members);
     found.push(...wrong);
     members = members === null || wrong.length > 0 ? null : membersAfter(fault, members);
-    if (members?.size === 0) found.push({ path: at, expected: 'at least one member to be left' });
+    if (members?.size === 0) found.push({ path: at, expected: 'at least one member to remain' });
   }
   return found;
 }
@@ -37,18 +37,19 @@ function checkWish(
   const newcomers = (path: Path, ids: readonly NodeId[]): void => {
     const strangers = ids.filter((id) => !machines.includes(id));
     if (strangers.length > 0) {
-      const known = `ids of machines, ${rangeOf(machines)}; not ${strangers.join(', ')} (cluster.spares says how many)`;
+      const known = `machine ids from ${rangeOf(machines)}; not ${strangers.join(', ')} (raise cluster.spares for more machines)`;
       found.push({ path, expected: known });
     } else {
       const present = ids.filter((id) => members?.has(id) === true);
-      if (present.length > 0) found.push({ path, expected: `ids of no members; not ${present.join(', ')}` });
+      if (present.length > 0)
+        found.push({ path, expected: `ids that are not members yet; not ${present.join(', ')}` });
     }
   };
   const listed = (path: Path, ids: readonly NodeId[]): void => {
     const strangers = members === null ? [] : ids.filter((id) => !members.has(id));
     if (strangers.length > 0) {
       const known = [...(members ?? [])].join(', ');
-      found.push({ path, expected: `ids of members, then ${known}; not ${strangers.join(', ')}` });
+      found.push({ path, expected: `ids of members at that time (${known}); not ${strangers.join(', ')}` });
     }
   };
   newcomers([...at, 'add'], wish.add);
@@ -67,7 +68,7 @@ function checkWish(
   return found;
 }
 
-/** null: not known before the run. */
+/** Returns the members after a change, or null if they are only known at run time. */
 function membersAfter(wish: MembershipWish, before: ReadonlySet<NodeId>): ReadonlySet<NodeId> | null {
   if (wish.any !== undefined || (wish.remove !== null && wish.remove.kind !== 'ids')) return null;
   const members = new Set([...before, ...wish.add, ...wish.addLearners]);
@@ -87,7 +88,7 @@ export function idsUpTo(count: number): NodeId[] {
   return Array.from({ length: count }, (_, at) => `n${at + 1}`);
 }
 
-/** `n1 to n5`. */
+/** Formats consecutive ids as a range, such as `n1 to n5`. */
 export function rangeOf(ids: readonly NodeId[]): string {
   return ids.length === 1 ? `${ids[0]}` : `${ids[0]} to ${ids.at(-1)}`;
 }

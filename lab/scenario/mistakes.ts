@@ -1,15 +1,18 @@
-/** One mistake in a scenario file. */
+/** One validation problem in a scenario file. */
 export interface Mistake {
-  /** Both 1-based. */
+  /** The position in the file. Line and column both start at 1. */
   readonly line: number;
   readonly column: number;
-  /** Which setting, for example `timeline[2].partition.on`; empty for the document as a whole. */
+  /**
+   * The path of the setting, for example `timeline[2].partition.on`. Empty if the problem concerns the whole
+   * document.
+   */
   readonly where: string;
   readonly found: string;
   readonly expected: string;
 }
 
-/** A scenario that cannot be run as it is; `mistakes` lists all that is wrong with it, in file order. */
+/** The error for an invalid scenario. `problems` lists every validation problem, in file order. */
 export class ScenarioError extends Error {
   readonly code = 'KONTIKI_SCENARIO_INVALID';
   readonly file: string;
@@ -23,7 +26,10 @@ export class ScenarioError extends Error {
   }
 }
 
-/** `file:line:column: where: found X, expected Y`, which editors and terminals turn into a link. */
+/**
+ * Formats a problem as `file:line:column: where: found X, expected Y`. Editors and terminals turn the prefix
+ * into a link.
+ */
 export function formatMistake(file: string, mistake: Mistake): string {
   const where = mistake.where === '' ? '' : `${mistake.where}: `;
   return `${file}:${mistake.line}:${mistake.column}: ${where}found ${mistake.found}, expected ${mistake.expected}`;

@@ -8,13 +8,14 @@ import { scenarioSchema } from './schema.ts';
 import { type Path, type Position, readYaml, type YamlDocument } from './yaml-document.ts';
 
 /**
- * Reads a scenario from YAML, with every default filled in and the timeline in order of time.
+ * Parses a scenario from YAML, fills in all defaults, and sorts the timeline by time.
  *
- * @param source.text - the YAML.
- * @param source.file - where it came from, for messages and reports; nothing is read from there.
- * @param source.charactersMax - for texts that nobody wrote by hand. Default: more than any scenario has.
- * @throws ScenarioError listing everything that is wrong, each with line, column, what was found and what
- *   was expected.
+ * @param source.text - The YAML text.
+ * @param source.file - The file name to use in messages and reports. The file is not read.
+ * @param source.charactersMax - The size limit of the text; raise it for generated scenarios. Default:
+ *   262,144.
+ * @throws ScenarioError listing every problem with its line, its column, what was found and what was
+ *   expected.
  */
 export function parseScenario(source: {
   readonly text: string;
@@ -27,7 +28,8 @@ export function parseScenario(source: {
 }
 
 /**
- * The same for a value as it stands in such a file, where there is none: each step of its timeline stands on a line of its own.
+ * Like `parseScenario`, but takes the document as a plain value instead of YAML text. As there are no real
+ * positions, each timeline step's line is its 1-based position in the timeline.
  *
  * @throws ScenarioError as `parseScenario` does.
  */
@@ -70,7 +72,10 @@ function explainContradiction(document: YamlDocument, contradiction: Contradicti
   };
 }
 
-/** As much of the path as the file has: `partition: leader` has no `on` of its own. */
+/**
+ * Returns the longest prefix of the path that exists in the document, and the value there. For example, the
+ * shorthand `partition: leader` has no `on` key.
+ */
 function deepest(value: unknown, path: readonly PropertyKey[]): { path: PropertyKey[]; found: unknown } {
   const known: PropertyKey[] = [];
   let found = value;

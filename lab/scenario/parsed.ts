@@ -1,4 +1,4 @@
-/** What reading a piece of text gave: its value, or what would have been right in its place. */
+/** The result of parsing a text: its value, or a description of the input that was expected. */
 export type Parsed<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly expected: string };

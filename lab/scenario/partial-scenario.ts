@@ -12,12 +12,14 @@ import type {
 import { clusterSettings, networkSettings, sections, workloadSettings } from './schema.ts';
 import type { Path } from './yaml-document.ts';
 
-/** A step as it is written: it comes `times` times, `everyMs` apart. */
+/**
+ * A timeline step before its repetitions are expanded. The fault is injected `times` times, `everyMs` apart.
+ */
 export type RepeatedStep = TimelineStep & { readonly everyMs: number; readonly times: number };
 
 /**
- * What of a scenario is sound, setting by setting: a mistake in one must not hide the contradictions
- * between others. null where a setting is wrong in itself.
+ * The settings of a scenario that are individually valid; an invalid setting is null. Cross-checks use this
+ * so that one invalid setting does not hide conflicts between the others.
  */
 export interface PartialScenario {
   readonly replicas: number | null;
@@ -26,14 +28,14 @@ export interface PartialScenario {
   readonly electionTimeout: DurationRange | null;
   readonly heartbeatMs: number | null;
   readonly latency: DurationRange | null;
-  /** undefined: none is declared. */
+  /** The declared bound on clock drift, or undefined if the scenario declares none. */
   readonly clockDriftPerMille: number | null | undefined;
   readonly reads: WorkloadSpec['reads'] | null;
   readonly limits: LimitSpec | null;
-  /** undefined: there is none. */
+  /** The overload period, or undefined if the scenario has none. */
   readonly overload: OverloadSpec | null | undefined;
   readonly durationMs: number | null;
-  /** With its place in the file; items that are wrong in themselves are missing. */
+  /** The valid timeline steps, each with its path in the file. Invalid steps are omitted. */
   readonly timeline: readonly { readonly path: Path; readonly step: RepeatedStep }[];
   readonly timelineComplete: boolean;
   readonly expect: Expectations | null;

@@ -1,64 +1,75 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 
-/** A scenario as checked and with its defaults filled in. Times are milliseconds. */
+/** A validated scenario with its defaults filled in. Times are in milliseconds. */
 export interface Scenario {
   readonly name: string;
   readonly description: string;
-  /** Where it was read from. */
+  /** The file that the scenario was read from. */
   readonly file: string;
   readonly cluster: ClusterSpec;
   readonly network: NetworkSpec;
   readonly disk: DiskSpec;
   readonly workload: WorkloadSpec;
-  /** How long clients run, from the first leader on. */
+  /** How long the clients run, measured from the election of the first leader. */
   readonly durationMs: number;
-  /** In order of `atMs`. */
+  /** The faults to inject, sorted by `atMs`. */
   readonly timeline: readonly TimelineStep[];
   readonly expect: Expectations;
 }
 
-/** Both ends inclusive; a fixed value has `fromMs === toMs`. */
+/** A range of durations with both ends inclusive. A fixed duration has `fromMs === toMs`. */
 export interface DurationRange {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
 export interface ClusterSpec {
-  /** Those that found the cluster. Ids are n1, n2, ... */
+  /** The number of replicas that bootstrap the cluster. Their ids are n1, n2, ... */
   readonly replicas: number;
-  /** Machines with the ids after those, which start when a step of the timeline takes them in. */
+  /**
+   * The number of extra machines, whose ids follow those of the replicas. Each starts when a timeline step
+   * adds it to the cluster.
+   */
   readonly spares: number;
-  /** Logs with a replica on each machine. Default: 1. */
+  /** The number of Raft groups. Each machine runs one replica of each group. Default: 1. */
   readonly groups?: number;
   readonly backend: 'files' | 'level';
   readonly codec: 'none' | 'gzip' | 'zstd';
   readonly shards: number;
-  /** Files of the log are given up as a whole, so this is how much of it a disk keeps for nothing. */
+  /**
+   * The size of a log segment file. Only entire segments are deleted, so a disk may keep this much compacted
+   * data.
+   */
   readonly segmentBytes: number;
-  /** Between two scrubs of the log; 0: none. */
+  /** The interval between scrubs (background checks of the log for corruption). 0 disables them. */
   readonly scrubIntervalMs: number;
-  /** With less free on its disk a replica steps aside; 0: never. */
+  /**
+   * A replica stops accepting entries when its disk has less free space than this. 0 disables the reserve.
+   */
   readonly reserveBytes: number;
   readonly electionTimeout: DurationRange;
   readonly heartbeatMs: number;
-  /** Of each command in the state machine; undefined: it takes no time. */
+  /** The time that the state machine takes to apply each command. If undefined, applying takes no time. */
   readonly applyLatency?: DurationRange;
-  /** By how much the replicas take clocks to drift apart at most, in thousandths; null: leases are not allowed. */
+  /**
+   * The bound on clock drift that the replicas are configured with, in thousandths. If null, lease reads are
+   * not allowed.
+   */
   readonly clockDriftPerMille: number | null;
   readonly snapshots: SnapshotSpec;
   readonly sessions: SessionSpec;
   readonly limits: LimitSpec;
 }
 
-/** Of the clients' sessions, as far as a replica bounds them. */
+/** A replica's limits on client sessions. */
 export interface SessionSpec {
   readonly max: number;
   readonly timeoutMs: number;
-  /** Of results kept. */
+  /** The maximum total size of the results cached for retries. */
   readonly resultBytesMax: number;
 }
 
-/** What a replica holds in memory at most; see docs/bounds.md. */
+/** The limits on a replica's memory use. See docs/bounds.md. */
 export interface LimitSpec {
   readonly messageBytes: number;
   readonly windowMessages: number;
@@ -73,96 +84,106 @@ export interface LimitSpec {
 export interface SnapshotSpec {
   /** Replicas take a snapshot at every multiple of this index. */
   readonly entries: number;
-  /** Entries before a snapshot that stay in the log, for followers that lag. */
+  /** The number of entries before a snapshot that stay in the log, for lagging followers. */
   readonly keepEntries: number;
   readonly chunkBytes: number;
-  /** That a leader sends, to all together; 0: as fast as it goes. */
+  /** The rate limit on the snapshot data that a leader sends to all followers combined. 0 means no limit. */
   readonly bytesPerSecond: number;
 }
 
 export interface NetworkSpec {
   readonly latency: DurationRange;
-  /** Probabilities in thousandths, integers 0..1000, so that simulated arithmetic stays in integers. */
+  /** Probabilities in thousandths (0 to 1000), so that the simulation needs only integer arithmetic. */
   readonly lossPerMille: number;
   readonly duplicatePerMille: number;
-  /** Of each link; null or undefined: no bound. */
+  /** The bandwidth of each link. Null or undefined means no limit. */
   readonly bytesPerSecond?: number | null;
 }
 
 export interface DiskSpec {
-  /** Of each write and each sync. */
+  /** The latency of each write and each sync. */
   readonly latency: DurationRange;
 }
 
 export interface WorkloadSpec {
   readonly kind: 'kv';
   readonly clients: number;
-  /** All clients together. */
+  /** The combined request rate of all clients. */
   readonly operationsPerSecond: number;
   readonly keys: number;
-  /** Weights. */
+  /** The relative weights of reads, writes and compare-and-set operations. */
   readonly mix: { readonly read: number; readonly write: number; readonly cas: number };
-  /** What clients ask of their reads. */
+  /** The consistency mode that clients request for reads. */
   readonly reads: 'linearizable' | 'lease';
   /**
-   * After this an operation counts as unknown (write, cas) or failed (read); in a session it is when a write is
-   * retried.
+   * The client timeout. After it, a write or compare-and-set counts as having an unknown outcome, and a read
+   * as failed. With sessions, a write is retried instead.
    */
   readonly timeoutMs: number;
-  /** Of what replicas answer, lost on the way to the client: an integer 0..1000. */
+  /** The share of responses that are lost on the way to the client, in thousandths (0 to 1000). */
   readonly lostAnswersPerMille: number;
-  /** Writes go through sessions, and are retried until they are answered. */
+  /** Whether writes use sessions, and are retried until they get a response. */
   readonly sessions: boolean;
   readonly overload: OverloadSpec | null;
   /**
-   * Which replica a read asks: the one that last served its client (the default), or each in turn. `all`: as `each`; and whenever
-   * another one than before acknowledged a write, all others are asked for it at once, since one of them may still believe that it
-   * leads.
+   * Which replica a client sends a read to.
+   *
+   * - `served` (the default): the replica that last served this client.
+   * - `each`: each replica in turn.
+   * - `all`: like `each`. In addition, whenever a write is acknowledged by a different replica than the
+   *   previous write, its key is read from all other replicas at once, since one of them may still believe
+   *   that it is the leader.
    */
   readonly readsAt?: 'served' | 'each' | 'all';
-  /** Which replica is asked to write: the same, or each in turn, which hands the command to the leader. */
+  /**
+   * Which replica a client sends a write to: the one that last served it (`served`), or each in turn
+   * (`each`). A follower forwards the command to the leader.
+   */
   readonly writesAt?: 'served' | 'each';
   /**
-   * Which clients are no members, and use the cluster by `kontiki/client`: every other one, from the first on, or all. Default:
-   * none.
+   * Which clients run outside the cluster and connect through `kontiki/client`. `half` means every second
+   * client, starting with the first. Default: `none`.
    */
   readonly outside?: 'none' | 'half' | 'all';
-  /** When clients only read; null or undefined: never. */
+  /** The periods in which clients only read. Null or undefined means that there are none. */
   readonly quiet?: QuietSpec | null;
 }
 
-/** Times without writes, counted from the first leader on. */
+/** Periods without writes. `atMs` is measured from the election of the first leader. */
 export interface QuietSpec {
   readonly atMs: number;
   readonly forMs: number;
-  /** From the beginning of one to that of the next; null: there is one only. */
+  /** The interval between the starts of consecutive periods, or null for a single period. */
   readonly everyMs: number | null;
 }
 
-/** More operations for a while, offered however long others wait. */
+/** A period of extra load. The extra operations arrive at a fixed rate, however many are still waiting. */
 export interface OverloadSpec {
-  /** Counted from the first leader on. */
+  /** When the overload starts, measured from the election of the first leader. */
   readonly atMs: number;
   readonly forMs: number;
-  /** Beside those of the clients. */
+  /** The rate of extra operations, on top of those of the regular clients. */
   readonly operationsPerSecond: number;
 }
 
 export interface TimelineStep {
-  /** Counted from the first leader on. */
+  /** When the fault starts, measured from the election of the first leader. */
   readonly atMs: number;
-  /** How long the fault lasts; null: until the end, or momentary. */
+  /** How long the fault lasts. Null means until the end of the run, unless the fault ends by itself. */
   readonly forMs: number | null;
-  /** So many writes are sent to the leader at once, a moment before it strikes. Default: 0. */
+  /** The number of writes sent to the leader at once, just before the fault is injected. Default: 0. */
   readonly burst?: number;
-  /** It strikes as soon as this happens anywhere, from `atMs` on. Default: it does not wait. */
+  /**
+   * If set, the fault is injected at the first such event on any replica from `atMs` on, instead of at
+   * `atMs`.
+   */
   readonly when?: TriggerName;
   readonly fault: Fault;
-  /** 1-based line in the file. */
+  /** The line of this step in the scenario file, starting at 1. */
   readonly line: number;
 }
 
-/** What a fault may wait for. */
+/** The events that can trigger a fault. */
 export type TriggerName =
   | 'leader-elected'
   | 'election-begun'
@@ -175,159 +196,202 @@ export type TriggerName =
   | 'storage-opened';
 
 export type Fault =
-  /** Links that carry nothing, in one of several shapes. */
+  /** A network partition, in one of several shapes. */
   | ({
       readonly kind: 'partition';
-      /** They come and go by turns of this length; undefined: they are cut until the end. */
+      /**
+       * If set, the links alternate between down and up for periods of this length. Otherwise they stay down
+       * until the fault ends.
+       */
       readonly flap?: DurationRange;
     } & PartitionShape)
-  /** Worse links from and to the selected replicas. */
+  /** Degraded links to and from the selected replicas. */
   | {
       readonly kind: 'network';
       readonly on: Selector;
-      /** Those at the other end; undefined: all others. */
+      /** The replicas at the other end of the links. Default: all others. */
       readonly from?: Selector;
       readonly latency: DurationRange | null;
       readonly lossPerMille: number | null;
       readonly duplicatePerMille: number | null;
       readonly bytesPerSecond?: number | null;
     }
-  /** What becomes of the replica's disk. */
+  /** A fault of the selected replicas' disks. */
   | ({ readonly kind: 'disk'; readonly on: Selector } & DiskTrouble)
-  /** Moves both clocks of the replica by `offsetMs`, and back at the end; runs them at `ratePerMille`/1000. */
+  /**
+   * Shifts the wall clock and the monotonic clock by `offsetMs` until the fault ends, and runs them at a rate
+   * of `ratePerMille`/1000.
+   */
   | {
       readonly kind: 'clock';
       readonly on: Selector;
       readonly offsetMs: number;
       readonly ratePerMille: number;
     }
-  /** The process dies; it restarts at the end. `power: true` also loses what was not synced. */
+  /**
+   * Kills the process, and restarts it when the fault ends. With `power: true`, unsynced writes are lost too.
+   */
   | {
       readonly kind: 'crash';
       readonly on: Selector;
       readonly power: boolean;
-      /** It restarts at another address. */
+      /** Whether the replica restarts at a different address. */
       readonly moves?: boolean;
     }
-  /** The replica is closed, as for an upgrade; it restarts at the end. */
+  /** Closes the replica gracefully, as for an upgrade, and restarts it when the fault ends. */
   | { readonly kind: 'close'; readonly on: Selector }
-  /** The process stands still, as under SIGSTOP. */
+  /** Pauses the process, as SIGSTOP does. */
   | { readonly kind: 'pause'; readonly on: Selector }
-  /** The machine is suspended: its monotonic clock stands still, and its wall clock jumps at the end. */
+  /**
+   * Suspends the machine: its monotonic clock stops, and its wall clock jumps forward when the fault ends.
+   */
   | { readonly kind: 'suspend'; readonly on: Selector }
-  /** The process dies and its disk is emptied; it restarts at the end, with the flags it had. */
+  /**
+   * Kills the process and erases its disk. The replica restarts with its original options when the fault
+   * ends.
+   */
   | {
       readonly kind: 'wipe';
       readonly on: Selector;
-      /** It restarts with members to ask instead of the flags it had. */
+      /**
+       * Whether the replica restarts with `join` set to the current members, instead of its original options.
+       */
       readonly joins?: boolean;
     }
-  /** What befalls the replica's state machine. */
+  /** A fault of the selected replicas' state machines. */
   | ({ readonly kind: 'state-machine'; readonly on: Selector } & StateMachineTrouble)
-  /** An operator has the leader hand over to the selected replica. */
+  /** Asks the leader to transfer leadership to the selected replica. */
   | { readonly kind: 'hand-over'; readonly on: Selector }
-  /** An operator's change of the membership. Changes wait for each other. */
+  /** Requests a membership change. Changes run one at a time. */
   | ({ readonly kind: 'membership' } & MembershipWish);
 
-/** Which links a partition cuts; `on` says whom it is about. */
+/** The links that a partition cuts. `on` selects the replicas that the shape applies to. */
 export type PartitionShape =
-  /** The selected replicas are cut off from `from` (null: from all others), both ways, or one way only. */
+  /** The selected replicas are cut off from `from` (from all others if null), in one or both directions. */
   | {
       readonly shape: 'cut-off';
       readonly on: Selector;
       readonly from: Selector | null;
       readonly direction: 'both' | 'outgoing' | 'incoming';
     }
-  /** The selected replica sees everybody; the others fall in two halves that do not see each other. */
+  /**
+   * The selected replica reaches all others, which are split into two halves that cannot reach each other.
+   */
   | { readonly shape: 'bridge'; readonly on: Selector }
-  /** Each replica sees only the one before and the one after it. */
+  /** Each replica reaches only its two neighbours in a ring. */
   | { readonly shape: 'ring'; readonly on: Selector };
 
 export type StateMachineTrouble =
-  /** No command comes to an end, until the end. */
+  /** No command finishes applying until the fault ends. */
   | { readonly how: 'hangs' }
-  /** Each command takes this long. */
+  /** Each command takes `latency` to apply. */
   | { readonly how: 'slows'; readonly latency: DurationRange }
-  /** It throws at so many of the next commands, which ends its process each time. It ends by itself. */
+  /**
+   * The state machine throws on the next `times` commands, which terminates its process each time. The fault
+   * then ends by itself.
+   */
   | { readonly how: 'throws'; readonly times: number };
 
 export type DiskTrouble =
-  /** The next `times` such operations fail. It ends by itself. */
+  /** The next `times` operations of this kind fail. The fault then ends by itself. */
   | { readonly how: 'fails'; readonly operation: DiskOperation; readonly times: number }
-  /** Only so many bytes more fit, until the end. */
+  /** The disk has only `bytesLeft` of free space until the fault ends. */
   | { readonly how: 'fills'; readonly bytesLeft: number }
-  /** So many durable places change, for good; or every one there is. */
+  /** Permanently corrupts the stored files at `places` positions, or entirely with `all`. */
   | { readonly how: 'rots'; readonly what: RottenFiles; readonly places: number | 'all' }
-  /** Nothing that is asked of it is answered, until the end; then all of it is. */
+  /** The disk completes no operation until the fault ends, and then completes all of them. */
   | { readonly how: 'hangs' }
-  /** Each of its operations takes this long. */
+  /** Each disk operation takes `latency`. */
   | { readonly how: 'slows'; readonly latency: DurationRange };
 
 export type DiskOperation = 'read' | 'write' | 'sync';
 
-/** Which files of a replica rot. */
+/** The kind of stored file that a `rot` fault corrupts. */
 export type RottenFiles = 'blocks' | 'hard-state' | 'identity' | 'mark' | 'floor' | 'snapshots';
 
-/** What an operator wants to become of the membership: all of it in one change. */
+/** A membership change requested by a scenario. All its parts are applied as one change. */
 export interface MembershipWish {
   readonly add: readonly NodeId[];
   readonly addLearners: readonly NodeId[];
   readonly promote: readonly NodeId[];
-  /** Resolved when the change is asked for. */
+  /** The voters to demote. The selector is resolved when the change is requested. */
   readonly demote: Selector | null;
   readonly remove: Selector | null;
   readonly replace: readonly { readonly id: NodeId; readonly by: NodeId }[];
-  /** Instead of all that: so many steps, drawn from what is legal when it is asked for. */
+  /**
+   * Instead of the fields above, make this many random steps, chosen from those valid when the change is
+   * requested.
+   */
   readonly any?: number;
-  /** Members whose metadata changes. */
+  /** The members whose metadata is updated. */
   readonly update?: Selector;
 }
 
-/** Whom a fault strikes, among the voters of the time; resolved when it starts. */
+/**
+ * Selects the replicas that a fault is injected into. It is resolved against the current voters when the
+ * fault starts.
+ */
 export type Selector =
   | { readonly kind: 'ids'; readonly ids: readonly NodeId[] }
   | { readonly kind: 'leader' }
-  /** `count` followers, at random. */
+  /** `count` randomly chosen followers. */
   | { readonly kind: 'followers'; readonly count: number | 'all' }
-  /** The largest number of replicas that is less than half, at random; never less than one. */
+  /** A random minority of the largest possible size, but at least one replica. */
   | { readonly kind: 'minority' }
-  /** The smallest majority, at random. */
+  /** A random majority of the smallest possible size. */
   | { readonly kind: 'majority' }
   | { readonly kind: 'random'; readonly count: number }
-  /** Where the event happened that the fault waited for. */
+  /** The replica on which the step's `when` event occurred. */
   | { readonly kind: 'it' }
   | { readonly kind: 'all' };
 
-/** Bounds that must hold besides safety; null where nothing is demanded. */
+/** The requirements that a run must meet in addition to safety. A null bound is not checked. */
 export interface Expectations {
-  /** From the moment a fault takes the leader away from the majority until the majority has a leader of a higher term. */
+  /**
+   * The maximum time from a fault that separates the leader from the majority until the majority has a leader
+   * in a higher term.
+   */
   readonly newLeaderWithinMs: number | null;
-  /** From the moment a leader is cut off from the majority until it no longer leads. */
+  /** The maximum time from cutting a leader off from the majority until it steps down. */
   readonly stepDownWithinMs: number | null;
-  /** From the end of the last fault until an operation called after it is acknowledged, and all replicas agree. */
+  /**
+   * The maximum time from the end of the last fault until a later operation is acknowledged and all replicas
+   * agree.
+   */
   readonly recoveryWithinMs: number;
-  /** The longest time with clients waiting and nothing acknowledged. */
+  /** The maximum time for which clients may wait with no operation being acknowledged. */
   readonly unavailableAtMostMs: number | null;
-  /** From each fault striking or ending until one leader stays and serves, up to the next; null: not judged. */
+  /**
+   * The maximum time from the start or end of each fault until one leader serves clients and remains leader
+   * up to the next such event.
+   */
   readonly settlesWithinMs: number | null;
-  /** Every replica struck by a disk fault reopened its storage. */
+  /** Requires every replica affected by a disk fault to have reopened its storage. */
   readonly storageReopened: boolean;
-  /** Every replica whose disk was filled stopped taking entries, and none of its writes failed. */
+  /** Requires every replica whose disk was filled to have stopped accepting entries, with no failed write. */
   readonly stepsAside: boolean;
-  /** Some log was found damaged, and every one that was is whole again at the end. */
+  /**
+   * Requires that damage was detected in at least one log, and that every damaged log is repaired by the end.
+   */
   readonly damageRepaired: boolean;
-  /** Some read by a lease was stale: the scenario shows what a drift beyond the declared one does. */
+  /**
+   * Requires at least one stale lease read, to demonstrate the effect of clock drift beyond the declared
+   * bound.
+   */
   readonly staleRead: boolean;
-  /** A leader went on with a transfer of a snapshot that another had begun. */
+  /** Requires that a leader resumed a snapshot transfer that another leader had started. */
   readonly snapshotResumed: boolean;
-  /** No replica ever holds more in memory than its limits allow. */
+  /** Requires that no replica ever holds more in memory than its limits allow. */
   readonly memoryBounded: boolean;
-  /** Of the operations of an overload some are refused for it, and some acknowledged. */
+  /** Requires that some operations of the overload are refused as overloaded, and some are acknowledged. */
   readonly overloadRefused: boolean;
-  /** From the moment an operator asks for a change of the membership until it is done; null: not said. */
+  /**
+   * The maximum time from requesting a membership change until it completes. If null, a default bound
+   * applies.
+   */
   readonly membershipWithinMs: number | null;
-  /** Entries in each replica's log, after each of its steps. */
+  /** The maximum number of entries in each replica's log, checked after each of its steps. */
   readonly logAtMost: number | null;
-  /** Bytes on each disk. */
+  /** The maximum number of bytes on each replica's disk. */
   readonly diskAtMostBytes: number | null;
 }

@@ -5,40 +5,48 @@ import { duration, durationRange, flag, percentage, section, size, wholeNumber, 
 export const clusterSettings = {
   replicas: wholeNumber(1, 15)
     .default(3)
-    .describe('How many replicas found the cluster; their ids are n1, n2, ...'),
+    .describe('The number of replicas that bootstrap the cluster. Their ids are n1, n2, ...'),
   spares: wholeNumber(0, 15)
     .default(0)
     .describe(
-      'How many more machines wait for a step of the timeline to take them in, with the ids after those.',
+      'The number of extra machines that a timeline step can add to the cluster. Their ids follow those of the replicas.',
     ),
   groups: wholeNumber(1, 16)
     .default(1)
     .describe(
-      'How many logs each process has a replica of; with more than one it is a `RaftHost`. Faults look at who leads the first. Every other group has the clients of `workload`; those between are asked something every few seconds only.',
+      'The number of Raft groups. With more than one, each process is a `RaftHost` with a replica of every group. Selectors such as `leader` refer to the first group. Every second group gets the full `workload`; the others get a request only every few seconds.',
     ),
-  backend: word(['files', 'level']).default('files').describe('What keeps the blocks of the log.'),
-  codec: word(['none', 'gzip', 'zstd']).default('none').describe('How blocks are compressed.'),
-  shards: wholeNumber(1, 64).default(1).describe('Over how many shards the groups are spread.'),
+  backend: word(['files', 'level']).default('files').describe('The storage backend for the log.'),
+  codec: word(['none', 'gzip', 'zstd']).default('none').describe('The compression codec for log blocks.'),
+  shards: wholeNumber(1, 64)
+    .default(1)
+    .describe('The number of storage shards over which the groups are spread.'),
   segment: size('64KiB')
     .prefault('64MiB')
-    .describe('Of the files that the files backend keeps the log in; each is given up as a whole.'),
+    .describe('The size of a log segment file in the `files` backend. Only entire segments are deleted.'),
   scrub: duration({ positive: false })
     .prefault('60m')
-    .describe('Between two scrubs, which read all of the log for damage, and before the first; 0s: none.'),
+    .describe(
+      'The time before the first scrub and between scrubs. A scrub reads the entire log to detect corruption. `0s` disables scrubs.',
+    ),
   reserve: size()
     .prefault('64KiB')
-    .describe('A replica with less than this free on its disk steps aside; 0B: never.'),
-  'election-timeout': durationRange().prefault('500ms..1s').describe('Each wait is drawn anew from it.'),
+    .describe(
+      'A replica stops accepting entries when its disk has less free space than this. `0B` disables the reserve.',
+    ),
+  'election-timeout': durationRange()
+    .prefault('500ms..1s')
+    .describe('The range from which each election timeout is sampled.'),
   heartbeat: duration({ positive: true })
     .prefault('100ms')
-    .describe('Between two rounds of heartbeats; at most half of the shortest election timeout.'),
+    .describe('The interval between heartbeats; at most half of the shortest election timeout.'),
   'apply-latency': durationRange()
     .prefault('0ms')
-    .describe('Of each command in the state machine, drawn anew for each.'),
+    .describe('The time that the state machine takes to apply a command, sampled for each command.'),
   'clock-drift': percentage()
     .optional()
     .describe(
-      'By how much clocks drift apart at most, as the replicas are told; then leaders may read by a lease.',
+      'The bound on clock drift that the replicas are configured with. Setting it allows lease reads.',
     ),
   snapshots: section({
     entries: wholeNumber(1, 1_000_000_000)
@@ -46,11 +54,15 @@ export const clusterSettings = {
       .describe('Replicas take a snapshot at every multiple of this index.'),
     'keep-entries': wholeNumber(0, 1_000_000_000)
       .default(1_000)
-      .describe('Entries before a snapshot that stay in the log, for followers that lag.'),
-    chunk: size('1B').prefault('256KiB').describe('In which pieces a leader sends a snapshot.'),
+      .describe('The number of entries before a snapshot that stay in the log, for lagging followers.'),
+    chunk: size('1B')
+      .prefault('256KiB')
+      .describe('The size of the chunks in which a leader sends a snapshot.'),
     'bytes-per-second': wholeNumber(0, 1_000_000_000)
       .default(0)
-      .describe('Of snapshots that a leader sends, to all together; 0: as fast as it goes.'),
+      .describe(
+        'The rate limit on the snapshot data that a leader sends to all followers combined. 0 means no limit.',
+      ),
   })
     .transform(({ entries, chunk, ...rest }) => ({
       entries,
@@ -59,13 +71,17 @@ export const clusterSettings = {
       bytesPerSecond: rest['bytes-per-second'],
     }))
     .prefault({})
-    .describe('When the log is compacted, and how snapshots travel.'),
+    .describe('When the log is compacted, and how snapshots are transferred.'),
   sessions: section({
-    max: wholeNumber(1, 1_000_000).default(10_000).describe('One more evicts the one least recently active.'),
+    max: wholeNumber(1, 1_000_000)
+      .default(10_000)
+      .describe('The maximum number of sessions. Opening one more evicts the least recently active session.'),
     timeout: duration({ positive: true, least: '1s' })
       .prefault('60m')
-      .describe('Without use a session expires after it.'),
-    'result-bytes': size('1B').prefault('64MiB').describe('Of results kept for retries, all together.'),
+      .describe('A session expires after being unused for this long.'),
+    'result-bytes': size('1B')
+      .prefault('64MiB')
+      .describe('The maximum total size of the results cached for retries.'),
   })
     .transform(({ max, timeout, 'result-bytes': resultBytesMax }) => ({
       max,
@@ -73,18 +89,26 @@ export const clusterSettings = {
       resultBytesMax,
     }))
     .prefault({})
-    .describe('How the sessions of clients are bounded; used by a workload with `sessions`.'),
+    .describe('The limits on client sessions. They apply to a workload with `sessions`.'),
   limits: section({
-    message: size('1B').prefault('256KiB').describe('Entries of one message.'),
-    'window-messages': wholeNumber(1, 1_000_000).default(64).describe('Messages under way to one follower.'),
-    window: size('1B').prefault('4MiB').describe('Entries under way to one follower.'),
-    uncommitted: size('1B').prefault('64MiB').describe('Entries of a leader that are not committed.'),
-    'disk-backlog': size('1B').prefault('64MiB').describe('Entries that wait for the own disk.'),
-    cache: size().prefault('16MiB').describe('Recent entries in memory.'),
-    apply: size('1B').prefault('1MiB').describe('Entries handed to the state machine at a time.'),
+    message: size('1B').prefault('256KiB').describe('The maximum size of the entries in one message.'),
+    'window-messages': wholeNumber(1, 1_000_000)
+      .default(64)
+      .describe('The maximum number of messages in flight to one follower.'),
+    window: size('1B')
+      .prefault('4MiB')
+      .describe('The maximum size of the entries in flight to one follower.'),
+    uncommitted: size('1B').prefault('64MiB').describe("The maximum size of a leader's uncommitted entries."),
+    'disk-backlog': size('1B')
+      .prefault('64MiB')
+      .describe('The maximum size of the entries waiting to be written to the local disk.'),
+    cache: size().prefault('16MiB').describe('The size of the in-memory cache of recent entries.'),
+    apply: size('1B')
+      .prefault('1MiB')
+      .describe('The maximum size of the entries passed to the state machine in one batch.'),
     'pending-requests': wholeNumber(1, 10_000_000)
       .default(65_536)
-      .describe('Requests at one replica that wait for their outcome.'),
+      .describe('The maximum number of pending requests on one replica.'),
   })
     .transform((limits) => ({
       messageBytes: limits.message,
@@ -97,21 +121,25 @@ export const clusterSettings = {
       pendingRequests: limits['pending-requests'],
     }))
     .prefault({})
-    .describe('How much a replica holds in memory at most.'),
+    .describe("The limits on a replica's memory use."),
 };
 
 export const networkSettings = {
-  latency: durationRange().prefault('1ms..5ms').describe('One way, drawn anew for each message.'),
-  loss: percentage().prefault('0%').describe('Of messages.'),
-  duplicate: percentage().prefault('0%').describe('Of messages.'),
-  bandwidth: size('1B').optional().describe('How much passes each link in a second. Left out: all there is.'),
+  latency: durationRange().prefault('1ms..5ms').describe('The one-way latency, sampled for each message.'),
+  loss: percentage().prefault('0%').describe('The percentage of messages that are dropped.'),
+  duplicate: percentage().prefault('0%').describe('The percentage of messages that are duplicated.'),
+  bandwidth: size('1B').optional().describe('The bandwidth of each link, per second. Default: no limit.'),
 };
 
 export const workloadSettings = {
   overload: section({
-    at: duration({ positive: false }).describe('When it begins, counted from the first leader on.'),
-    for: duration({ positive: true }).describe('How long it lasts.'),
-    'operations-per-second': wholeNumber(1, 100_000).describe('Beside those of the clients.'),
+    at: duration({ positive: false }).describe(
+      'When the overload starts, measured from the election of the first leader.',
+    ),
+    for: duration({ positive: true }).describe('How long the overload lasts.'),
+    'operations-per-second': wholeNumber(1, 100_000).describe(
+      'The rate of extra operations, on top of those of the regular clients.',
+    ),
   })
     .transform((overload) => ({
       atMs: overload.at,
@@ -120,36 +148,43 @@ export const workloadSettings = {
     }))
     .optional()
     .describe(
-      'More clients for a while, each with one operation, which come however long others wait; refused as overloaded, they go.',
+      'A period of extra load. Extra clients arrive at a fixed rate, however many are still waiting. Each tries one operation, and gives up if it is refused as overloaded.',
     ),
   quiet: section({
-    at: duration({ positive: false }).describe('When it begins, counted from the first leader on.'),
-    for: duration({ positive: true }).describe('How long it lasts.'),
+    at: duration({ positive: false }).describe(
+      'When the read-only period starts, measured from the election of the first leader.',
+    ),
+    for: duration({ positive: true }).describe('How long the read-only period lasts.'),
     every: duration({ positive: true })
       .optional()
-      .describe('From the beginning of one such time to that of the next. Left out: there is one only.'),
+      .describe(
+        'The interval between the starts of consecutive read-only periods. Default: a single period.',
+      ),
   })
     .transform((quiet) => ({ atMs: quiet.at, forMs: quiet.for, everyMs: quiet.every ?? null }))
     .optional()
-    .describe('A time in which clients only read, so that nothing new reaches a log.'),
+    .describe('A period in which clients only read, so that no new entries are appended.'),
   reads: word(['linearizable', 'lease'])
     .default('linearizable')
-    .describe('What clients ask of their reads; `lease` needs a `clock-drift` of the cluster.'),
+    .describe('The consistency mode that clients request for reads. `lease` requires `cluster.clock-drift`.'),
 };
 
-/** The sections of a scenario file, each with its defaults; keys as they are written in the file. */
+/**
+ * The schemas of the top-level sections of a scenario file, with their defaults. The keys are those used in
+ * the file.
+ */
 export const sections = {
   name: z
     .string({ error: 'a name of lower-case letters, digits and dashes' })
     .regex(/^[a-z0-9]+(-[a-z0-9]+)*$/, { error: 'a name of lower-case letters, digits and dashes' })
     .max(64, { error: 'a name of at most 64 characters' })
     .optional()
-    .describe('What reports call it. Default: the name of the file without its extension.'),
+    .describe('The name shown in reports. Default: the file name without its extension.'),
 
   description: z
-    .string({ error: 'a text' })
+    .string({ error: 'a string' })
     .default('')
-    .describe('What the scenario shows, in a sentence or two.'),
+    .describe('What the scenario demonstrates, in a sentence or two.'),
 
   cluster: section(clusterSettings)
     .transform((cluster) => {
@@ -168,7 +203,7 @@ export const sections = {
       return { ...rest, ...storage, electionTimeout, heartbeatMs, applyLatency, clockDriftPerMille };
     })
     .prefault({})
-    .describe('The replicas and how they are set up.'),
+    .describe('The replicas and their configuration.'),
 
   network: section(networkSettings)
     .transform(({ latency, loss, duplicate, bandwidth }) => ({
@@ -178,19 +213,27 @@ export const sections = {
       bytesPerSecond: bandwidth ?? null,
     }))
     .prefault({})
-    .describe('The links between replicas all through the run; faults make them worse.'),
+    .describe('The baseline behaviour of the links between replicas. Faults degrade it.'),
 
   disk: section({
-    latency: durationRange().prefault('1ms..2ms').describe('Of each write and each sync.'),
+    latency: durationRange().prefault('1ms..2ms').describe('The latency of each write and each sync.'),
   })
     .prefault({})
-    .describe('The disks of the replicas all through the run.'),
+    .describe("The baseline behaviour of the replicas' disks."),
 
   workload: section({
-    kind: word(['kv']).default('kv').describe('What clients do: read, write and compare-and-set keys.'),
-    clients: wholeNumber(1, 1000).default(5).describe('How many work at the same time.'),
-    'operations-per-second': wholeNumber(1, 100_000).default(100).describe('All clients together.'),
-    keys: wholeNumber(1, 10_000).default(5).describe('Few keys make conflicts, and so sharper checks.'),
+    kind: word(['kv'])
+      .default('kv')
+      .describe('The kind of workload. `kv` clients read, write and compare-and-set keys.'),
+    clients: wholeNumber(1, 1000).default(5).describe('The number of concurrent clients.'),
+    'operations-per-second': wholeNumber(1, 100_000)
+      .default(100)
+      .describe('The combined request rate of all clients.'),
+    keys: wholeNumber(1, 10_000)
+      .default(5)
+      .describe(
+        'The number of keys. Fewer keys cause more conflicts, which makes the checks more sensitive.',
+      ),
     mix: section({
       read: wholeNumber(0, 1000).default(0),
       write: wholeNumber(0, 1000).default(0),
@@ -198,33 +241,39 @@ export const sections = {
     })
       .refine((mix) => mix.read + mix.write + mix.cas > 0, { error: 'at least one weight above 0' })
       .prefault({ read: 4, write: 4, cas: 2 })
-      .describe('Weights of the kinds of operation; one that is left out does not occur.'),
+      .describe('The relative weights of the kinds of operation. An omitted kind does not occur.'),
     reads: workloadSettings.reads,
     'reads-at': word(['served', 'each', 'all'])
       .default('served')
       .describe(
-        'Which replica a read asks: the one that last served its client, or each in turn; with `all` also every other one at once, whenever another than before acknowledged a write: with `writes-at: each` that is after each write, and clients outside do not tell.',
+        'Which replica a client reads from: the one that last served it (`served`), or each in turn (`each`). `all` is like `each`, and also reads from all other replicas at once whenever a write is acknowledged by a different replica than the previous write. With `writes-at: each` that happens after every write; writes of `outside` clients never trigger it.',
       ),
     'writes-at': word(['served', 'each'])
       .default('served')
       .describe(
-        'Which replica is asked to write: the one that last served its client, or each in turn, which hands it to the leader.',
+        'Which replica a client writes to: the one that last served it (`served`), or each in turn (`each`). A follower forwards the write to the leader.',
       ),
     outside: word(['none', 'half', 'all'])
       .default('none')
       .describe(
-        'Which clients are processes of their own with `kontiki/client`, which finds its way itself. Each stands beside a machine, and shares its links.',
+        'Which clients run as separate processes and use `kontiki/client`, which chooses replicas itself. Each is located next to one machine and shares its network links.',
       ),
     quiet: workloadSettings.quiet,
     timeout: duration({ positive: true })
       .prefault('2s')
-      .describe('After this an operation counts as unknown (write, cas) or failed (read).'),
+      .describe(
+        'The client timeout. After it, a write or compare-and-set counts as having an unknown outcome, and a read as failed.',
+      ),
     'lost-answers': percentage()
       .prefault('0%')
-      .describe('Of what replicas answer; such a client waits until its timeout.'),
+      .describe(
+        'The percentage of responses that are lost on the way to the client, which then waits until its timeout.',
+      ),
     sessions: flag()
       .default(false)
-      .describe('Each client writes in a session, and retries a write after `timeout` until it is answered.'),
+      .describe(
+        'Each client writes in a session, and retries a write after `timeout` until it gets a response.',
+      ),
     overload: workloadSettings.overload,
   })
     .transform(
@@ -247,63 +296,75 @@ export const sections = {
       },
     )
     .prefault({})
-    .describe('What clients do meanwhile.'),
+    .describe('The load that clients generate during the run.'),
 
-  duration: duration({ positive: true }).describe('How long clients run, counted from the first leader on.'),
+  duration: duration({ positive: true }).describe(
+    'How long the clients run, measured from the election of the first leader.',
+  ),
 
   timeline: z
-    .array(step, { error: 'a list of faults, each beginning with a dash and `at`' })
+    .array(step, { error: 'a list of steps, each starting with a dash and `at`' })
     .default([])
-    .describe('The faults, each with the moment it starts.'),
+    .describe('The faults to inject, each with its start time.'),
 
   expect: section({
     'new-leader-within': duration({ positive: true })
       .optional()
-      .describe('From a fault taking the leader from the majority to a leader of a higher term there.'),
+      .describe(
+        'The maximum time from a fault that separates the leader from the majority until the majority has a leader in a higher term.',
+      ),
     'step-down-within': duration({ positive: true })
       .optional()
-      .describe('From a leader being cut off from the majority until it no longer leads.'),
+      .describe('The maximum time from cutting a leader off from the majority until it steps down.'),
     'recovery-within': duration({ positive: true })
       .prefault('10s')
-      .describe('From the end of the last fault until operations succeed and all replicas agree.'),
+      .describe(
+        'The maximum time from the end of the last fault until operations succeed and all replicas agree.',
+      ),
     'unavailable-at-most': duration({ positive: true })
       .optional()
-      .describe('The longest time with clients waiting and nothing acknowledged.'),
+      .describe('The maximum time for which clients may wait with no operation being acknowledged.'),
     'settles-within': duration({ positive: true })
       .optional()
       .describe(
-        'From each fault striking or ending until one leader stays and serves clients, up to the next one or the end of the run.',
+        'The maximum time from the start or end of each fault until one leader serves clients and remains leader, up to the next such event or the end of the run.',
       ),
     'storage-reopened': flag()
       .default(false)
-      .describe('Every replica struck by a disk fault reopened its storage.'),
+      .describe('Every replica affected by a disk fault must reopen its storage.'),
     'steps-aside': flag()
       .default(false)
       .describe(
-        'Every replica whose disk a fault fills takes no more entries before one of its writes fails.',
+        'Every replica whose disk is filled by a fault must stop accepting entries before any of its writes fails.',
       ),
     'damage-repaired': flag()
       .default(false)
-      .describe('Some log is found damaged, and every one that is holds again at the end what it promised.'),
+      .describe(
+        'Damage must be detected in at least one log, and by the end every damaged log must again hold the entries that it acknowledged.',
+      ),
     'stale-read': flag()
       .default(false)
-      .describe('A read by a lease was stale, because a clock drifted beyond the declared bound.'),
+      .describe('At least one lease read must be stale, because a clock drifted beyond the declared bound.'),
     'snapshot-resumed': flag()
       .default(false)
-      .describe('A transfer of a snapshot that lost its leader went on where it had stopped, at least once.'),
+      .describe('At least one snapshot transfer that lost its leader must resume where it stopped.'),
     'memory-bounded': flag()
       .default(false)
-      .describe('No replica ever holds more in memory than its limits allow.'),
+      .describe('No replica may ever hold more in memory than its limits allow.'),
     'overload-refused': flag()
       .default(false)
-      .describe('Of the operations of an overload some are refused for it, and some acknowledged.'),
+      .describe(
+        'Some operations of the overload must be refused as overloaded, and some must be acknowledged.',
+      ),
     'membership-within': duration({ positive: true })
       .optional()
-      .describe('From an operator asking for a change of the membership until it is done. Default: 20s.'),
+      .describe('The maximum time from requesting a membership change until it completes. Default: 20s.'),
     'log-at-most': wholeNumber(1, 1_000_000_000)
       .optional()
-      .describe("How many entries each replica's log may hold, at any time."),
-    'disk-at-most': size().optional().describe('How much each disk may hold, when its log was compacted.'),
+      .describe("The maximum number of entries in each replica's log, at any time."),
+    'disk-at-most': size()
+      .optional()
+      .describe('The maximum disk use of each replica, checked when its log is compacted.'),
   })
     .transform((expect) => ({
       newLeaderWithinMs: expect['new-leader-within'] ?? null,
@@ -323,11 +384,14 @@ export const sections = {
       diskAtMostBytes: expect['disk-at-most'] ?? null,
     }))
     .prefault({})
-    .describe('Bounds that must hold; safety is always checked and needs no mention.'),
+    .describe(
+      'Additional requirements that the run must meet. Safety is always checked and need not be listed.',
+    ),
 };
 
-/** A whole scenario file. */
+/** The schema of a complete scenario file. */
 export const scenarioSchema = section(sections).meta({
   title: 'Kontiki scenario',
-  description: 'A cluster, its clients, the faults that strike it, and what must hold nevertheless.',
+  description:
+    'A cluster, its clients, the faults to inject, and the expectations that must hold despite them.',
 });

@@ -20,14 +20,17 @@ export const selectorExpected =
   'a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, ' +
   'or replica ids such as n1 or [n1, n3]';
 
-/** For the JSON Schema. */
+/** The syntax of a selector, for the JSON Schema. */
 export const selectorPattern =
   '^(leader|follower|(one|all|[1-9]\\d*) followers?|minority|majority|(one|[1-9]\\d*) random|all|it|n[1-9]\\d*)$';
 export const replicaIdPattern = '^n[1-9]\\d*$';
 
 const replicaId = new RegExp(replicaIdPattern);
 
-/** Whom a fault strikes, in words; whether the cluster has that many is for the cross-checks. */
+/**
+ * Parses a selector such as `2 followers`. The cross-checks verify later that the cluster has enough
+ * replicas.
+ */
 export function parseSelector(text: string): Parsed<Selector> {
   const words = text.trim().split(/\s+/).join(' ');
   if (
@@ -60,7 +63,7 @@ export const partitionShapes = ['bridge', 'ring'] as const;
 export type PartitionShapeName = (typeof partitionShapes)[number];
 export const partitionExpected = `${selectorExpected}; or a shape: ${partitionShapes.join(', ')}`;
 
-/** What stands for a whole partition: whom it cuts off, or its shape. */
+/** Parses the shorthand for a partition: a selector of the replicas to cut off, or the name of a shape. */
 export function parsePartition(text: string): Parsed<Selector | PartitionShapeName> {
   const shape = partitionShapes.find((name) => name === text.trim());
   if (shape !== undefined) return parsed(shape);
@@ -77,19 +80,19 @@ export function parseReplicaId(text: string): Parsed<readonly NodeId[]> {
   return replicaId.test(text.trim()) ? parsed([text.trim()]) : expected(replicaIdsExpected);
 }
 
-/** `[n1, n3]`. */
+/** Validates a non-empty list of distinct replica ids, such as `[n1, n3]`. */
 export function parseReplicaIds(ids: readonly string[]): Parsed<readonly NodeId[]> {
   if (ids.length === 0) return expected('at least one replica id, such as [n1]');
   for (const [position, id] of ids.entries()) {
     if (!replicaId.test(id)) {
-      return expected(`a list of replica ids such as [n1, n3]; ${JSON.stringify(id)} is none`);
+      return expected(`a list of replica ids such as [n1, n3]; ${JSON.stringify(id)} is not a replica id`);
     }
-    if (ids.indexOf(id) !== position) return expected(`each replica once; ${id} is there twice`);
+    if (ids.indexOf(id) !== position) return expected(`each replica only once; ${id} appears twice`);
   }
   return parsed([...ids]);
 }
 
-/** `{n1: n4}`; nobody takes two places, and nobody's own. */
+/** Validates replacements such as `{n1: n4}`. Each id may appear only once, on either side. */
 export function parseReplacements(
   pairs: Readonly<Record<string, string>>,
 ): Parsed<readonly { readonly id: NodeId; readonly by: NodeId }[]> {
@@ -97,8 +100,9 @@ export function parseReplacements(
   if (replaced.length === 0) return expected(replacementsExpected);
   const ids = replaced.flatMap(({ id, by }) => [id, by]);
   for (const [position, id] of ids.entries()) {
-    if (!replicaId.test(id)) return expected(`${replacementsExpected}; ${JSON.stringify(id)} is no id`);
-    if (ids.indexOf(id) !== position) return expected(`each replica once; ${id} is there twice`);
+    if (!replicaId.test(id))
+      return expected(`${replacementsExpected}; ${JSON.stringify(id)} is not a replica id`);
+    if (ids.indexOf(id) !== position) return expected(`each replica only once; ${id} appears twice`);
   }
   return parsed(replaced);
 }

@@ -30,21 +30,21 @@ import {
 import { parseSize, sizeExpected, sizePattern } from './sizes.ts';
 
 /**
- * The kinds of settings a scenario is made of. The message of every zod issue says what was expected
- * there, and nothing else: explain-issues.ts adds what was found and where. A message that begins with
- * `one of ` goes on with words separated by `, `.
+ * Schema builders for the kinds of value in a scenario. The message of each zod issue states only what was
+ * expected; explain-issues.ts adds what was found and where. A message that begins with `one of ` must
+ * continue with words separated by `, `, from which spelling suggestions are taken.
  */
 export function word<const Words extends readonly string[]>(words: Words) {
   return z.enum(words, { error: `one of ${words.join(', ')}` });
 }
 
-/** A mapping with these keys and no others. */
+/** The schema of a mapping that allows only these keys. */
 export function section<Shape extends z.core.$ZodLooseShape>(shape: Shape) {
   return z.strictObject(shape, { error: `one of ${Object.keys(shape).join(', ')}` });
 }
 
 export function wholeNumber(from: number, to: number) {
-  const error = `a whole number from ${from} to ${to}`;
+  const error = `an integer from ${from} to ${to}`;
   return z.int({ error }).min(from, { error }).max(to, { error });
 }
 
@@ -52,7 +52,7 @@ export function flag() {
   return z.boolean({ error: 'true or false' });
 }
 
-/** @param options.least - what it must not be shorter than, as it would be written. */
+/** @param options.least - The minimum duration, in scenario syntax such as `1s`. */
 export function duration(options: { readonly positive: boolean; readonly least?: string }) {
   const { least = '0ms' } = options;
   return text(durationExpected, (found) => {
@@ -77,7 +77,7 @@ export function percentage() {
   return text(percentageExpected, parsePercentage).meta({ pattern: percentagePattern });
 }
 
-/** @param least - what it must not be smaller than, as it would be written. */
+/** @param least - The minimum size, in scenario syntax such as `64KiB`. */
 export function size(least = '0B') {
   return text(sizeExpected, (found) => {
     const read = parseSize(found);
@@ -88,9 +88,9 @@ export function size(least = '0B') {
   }).meta({ pattern: sizePattern });
 }
 
-/** A multiple of the true rate, to thousandths. */
+/** The schema of a clock rate relative to true time. The parsed value is in thousandths. */
 export function rate() {
-  const error = 'a multiple of the true rate from 0.1 to 10, to three decimals, such as 1.05';
+  const error = 'a clock rate from 0.1 to 10 with at most three decimals, such as 1.05';
   return z
     .number({ error })
     .min(0.1, { error })
@@ -105,13 +105,13 @@ const idList = (error: string) =>
     .transform((value, context) => take(parseReplicaIds(value), context))
     .meta({ minItems: 1, uniqueItems: true });
 
-/** `n4` or `[n4, n5]`. */
+/** The schema of one replica id or a list of them: `n4` or `[n4, n5]`. */
 export function replicaIds() {
   const one = text(replicaIdsExpected, parseReplicaId).meta({ pattern: replicaIdPattern });
   return z.union([one, idList(replicaIdsExpected)], { error: replicaIdsExpected });
 }
 
-/** `{n1: n4}`: who is replaced, and by whom. */
+/** The schema of a mapping from replaced members to their replacements, such as `{n1: n4}`. */
 export function replacements() {
   return z
     .record(z.string(), z.string({ error: 'a replica id such as n1' }).meta({ pattern: replicaIdPattern }), {
@@ -132,9 +132,13 @@ export const selector = z
     ],
     { error: selectorExpected },
   )
-  .meta({ id: 'selector', description: 'Whom a fault strikes; chosen when it starts, and reported.' });
+  .meta({
+    id: 'selector',
+    description:
+      'Selects the replicas to inject a fault into. They are chosen when the fault starts, and listed in the results.',
+  });
 
-/** A selector, or the name of a shape alone. */
+/** The schema of the partition shorthand: a selector, or the name of a shape. */
 export const partitionTarget = z.union(
   [
     text(partitionExpected, parsePartition).meta({
@@ -158,7 +162,10 @@ function take<T>(read: Parsed<T>, context: z.core.$RefinementCtx<unknown>): T {
   return z.NEVER;
 }
 
-/** A number where a text belongs mostly lacks its unit, and the parser of the text says so best. */
+/**
+ * Returns the "expected ..." message for a value that is not a string. A bare number usually lacks its unit,
+ * and the text parser has the best message for that.
+ */
 function expectedInsteadOf(
   input: unknown,
   expected: string,
@@ -169,8 +176,8 @@ function expectedInsteadOf(
 }
 
 /**
- * Whether a mapping is sound enough to judge its keys together. By default zod asks only when nothing at
- * all is wrong in it, which would hide a mistake behind another one.
+ * Whether a mapping is valid enough to run refinements across its keys. By default zod runs them only if the
+ * mapping has no issues at all, so one problem would hide another.
  */
 export function wellFormed(payload: z.core.ParsePayload): boolean {
   return (

@@ -3,15 +3,20 @@ import { durationRange, flag, section, selector, wellFormed, wholeNumber } from 
 
 const troubles = ['hang', 'latency', 'throw'] as const;
 
-/** A state machine does one thing at a time: two faults in the timeline make two troubles of it. */
+/**
+ * The schema of a state machine fault. Each fault has exactly one failure mode; to combine two, use two
+ * timeline steps.
+ */
 export const stateMachine = section({
   on: selector,
-  hang: flag().optional().describe('No command comes to an end before the end.'),
-  latency: durationRange().optional().describe('Of each command, until the end.'),
+  hang: flag().optional().describe('No command finishes applying until the fault ends.'),
+  latency: durationRange()
+    .optional()
+    .describe('The time that each command takes to apply until the fault ends.'),
   throw: wholeNumber(1, 1000)
     .optional()
     .describe(
-      'At how many of the next commands it throws. Each time the replica stops, and its process starts again. It ends by itself: no `for`.',
+      'The state machine throws on this many of the next commands. Each time, the replica stops and its process restarts. This fault ends by itself, so it takes no `for`.',
     ),
 })
   .refine((fault) => troubles.filter((one) => fault[one] !== undefined).length === 1, {
@@ -25,4 +30,4 @@ export const stateMachine = section({
     return latency === undefined ? { kind, on, how: 'hangs' } : { kind, on, how: 'slows', latency };
   })
   .meta({ oneOf: troubles.map((one) => ({ required: [one] })) })
-  .describe('The state machines of the selected replicas hang, are slow, or throw.');
+  .describe('Makes the state machines of the selected replicas hang, slow down, or throw.');

@@ -13,12 +13,12 @@ import type { Mistake } from './mistakes.ts';
 
 export type Path = readonly PropertyKey[];
 
-/** A YAML text as plain values that still know where they stood. */
+/** A YAML document as plain values, with a way to look up their positions in the source text. */
 export interface YamlDocument {
   readonly value: unknown;
-  /** Where the value at `path` begins, or the nearest thing above it that is there. */
+  /** Returns the position of the value at `path`, or of its nearest existing ancestor. */
   locate(path: Path): Position;
-  /** Where the key that `path` ends with begins. */
+  /** Returns the position of the last key in `path`. */
   locateKey(path: Path): Position;
 }
 
@@ -27,12 +27,14 @@ export interface Position {
   readonly column: number;
 }
 
-/** A scenario is a page of text; what is larger is some other file. */
+/**
+ * The size limit of a scenario. Scenarios are about a page long, so a larger file is probably something else.
+ */
 const CHARACTERS_MAX = 256 * 1024;
 
 /**
- * Reads a text as YAML. Where the mistakes leave nothing to look at further `document` is null; otherwise
- * what else is wrong with it can be told in the same breath.
+ * Parses a text as YAML. `document` is null if the problems prevent further validation. Otherwise the caller
+ * can validate the document and report all problems together.
  */
 export function readYaml(
   text: string,
@@ -45,7 +47,7 @@ export function readYaml(
     ]);
   }
   const lines = new LineCounter();
-  // At the level `silent` a second document in the file would not be reported.
+  // With log level `silent`, a second document in the file would not be reported.
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, logLevel: 'error' });
   const at = (offset: number): Position => {
     const position = lines.linePos(offset);
@@ -64,18 +66,24 @@ export function readYaml(
   const value: unknown = document.toJS();
   if (value === null || value === undefined) {
     const start = { line: 1, column: 1 };
-    return fatal([...mistakes, mistake(start, 'an empty document', 'a scenario: at least `duration: 30s`')]);
+    return fatal([
+      ...mistakes,
+      mistake(start, 'an empty document', 'a scenario with at least a duration, such as `duration: 30s`'),
+    ]);
   }
   return { document: { value, ...locators(document, at) }, mistakes };
 }
 
-/** Aliases save a scenario nothing, and can make a few lines stand for gigabytes. */
+/**
+ * Reports each YAML alias as a problem. Scenarios do not need aliases, and a few lines of them can expand to
+ * gigabytes.
+ */
 function aliasMistakes(document: Document, at: (offset: number) => Position): Mistake[] {
   const mistakes: Mistake[] = [];
   visit(document, {
     Alias(_, alias) {
       const found = `the alias *${alias.source}`;
-      mistakes.push(mistake(at(alias.range?.[0] ?? 0), found, 'the value itself; aliases are not used here'));
+      mistakes.push(mistake(at(alias.range?.[0] ?? 0), found, 'the value itself; aliases are not supported'));
     },
   });
   return mistakes;
@@ -124,14 +132,14 @@ function syntaxMistake(
   switch (problem.code) {
     case 'DUPLICATE_KEY': {
       const key = /^(?:"[^"\n]*"|'[^'\n]*'|[^\s:,{}[\]]+)/.exec(text.slice(problem.pos[0]))?.[0] ?? '';
-      return mistake(at, `the key ${key} a second time`, 'each key once');
+      return mistake(at, `the key ${key} a second time`, 'each key only once');
     }
     case 'TAB_AS_INDENT':
       return mistake(at, 'a tab as indentation', 'spaces');
     case 'MULTIPLE_DOCS':
-      return mistake(at, 'a second document after ---', 'one scenario a file');
+      return mistake(at, 'a second document after ---', 'one scenario per file');
     case 'RESOURCE_EXHAUSTION':
-      return mistake(at, 'nesting too deep to be read', 'a scenario, which has 5 levels at most');
+      return mistake(at, 'nesting too deep to parse', 'a scenario, which has at most 5 levels');
     default: {
       const line = (text.split(/\r?\n/)[at.line - 1] ?? '').trim();
       const found = line === '' ? 'the end of the text' : JSON.stringify(line.slice(0, 60));

@@ -3,7 +3,7 @@ import { didYouMean } from '../../../lab/scenario/did-you-mean.ts';
 
 const words = ['partition', 'network', 'disk', 'clock', 'crash', 'pause', 'at', 'for', 'election-timeout'];
 
-describe('did you mean', () => {
+describe('didYouMean', () => {
   it.each([
     ['partion', 'partition'],
     ['partitoin', 'partition'],
@@ -14,19 +14,19 @@ describe('did you mean', () => {
     ['election_timeout', 'election-timeout'],
     ['election timeout', 'election-timeout'],
     ['fro', 'for'],
-  ])('%s: %s', (found, meant) => {
+  ])('corrects %s to %s', (found, meant) => {
     expect(didYouMean(found, words)).toBe(meant);
   });
 
-  it.each(['', 'x', 'memory', 'kill'])('%j resembles nothing', (found) => {
+  it.each(['', 'x', 'memory', 'kill'])('has no suggestion for %j', (found) => {
     expect(didYouMean(found, words)).toBeNull();
   });
 
-  it('a very long word resembles nothing, and costs little to find so', () => {
+  it('has no suggestion for a very long word, and finishes quickly', () => {
     expect(didYouMean('partition'.repeat(100_000), words)).toBeNull();
   });
 
-  it('has no answer without words', () => {
+  it('has no suggestion if there are no candidates', () => {
     expect(didYouMean('partition', [])).toBeNull();
   });
 });

@@ -31,10 +31,10 @@ describe('a duration', () => {
   it.each([
     ['30', 'a unit after the number: 30ms, 30s or 30m'],
     ['1.5', 'a unit after the number: 1.5ms, 1.5s or 1.5m'],
-    ['0.5ms', 'whole milliseconds; the lab has no finer time'],
-    ['1.0005s', 'whole milliseconds; the lab has no finer time'],
-    ['1441m', 'a duration of at most 1440m, one day'],
-    ['999999999999m', 'a duration of at most 1440m, one day'],
+    ['0.5ms', 'a multiple of 1ms, the finest resolution of a scenario'],
+    ['1.0005s', 'a multiple of 1ms, the finest resolution of a scenario'],
+    ['1441m', 'a duration of at most 1440m (one day)'],
+    ['999999999999m', 'a duration of at most 1440m (one day)'],
     ...['', 's', '5 s', '-5s', '5h', '5S', '1e3ms', '.5s', '5.s', '5s5s', '1,5s', 'Infinitys', '٣s'].map(
       (text) => [text, 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m'],
     ),
@@ -42,7 +42,7 @@ describe('a duration', () => {
     expect(parseDuration(text)).toEqual({ ok: false, expected });
   });
 
-  it('is read back from what it is printed as', () => {
+  it('survives a round trip through formatting and parsing', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 86_400_000 }), (ms) => {
         expect(parseDuration(formatDuration(ms))).toEqual({ ok: true, value: ms });
@@ -51,7 +51,7 @@ describe('a duration', () => {
     );
   });
 
-  it('never throws, whatever the text', () => {
+  it('is parsed without throwing, whatever the input', () => {
     fc.assert(
       fc.property(fc.oneof(fc.string(), fc.stringMatching(/^[-+0-9.ms]*$/)), (text) => {
         const read = parseDuration(text);
@@ -76,7 +76,7 @@ describe('a range of durations', () => {
   });
 
   it.each([
-    ['300ms..150ms', 'the shorter end first: 150ms..300ms'],
+    ['300ms..150ms', 'the shorter duration first: 150ms..300ms'],
     ['150..300ms', 'a unit after the number: 150ms, 150s or 150m'],
     ['1ms..', 'a duration such as 5ms, or a range such as 150ms..300ms'],
     ['..1ms', 'a duration such as 5ms, or a range such as 150ms..300ms'],
@@ -102,8 +102,8 @@ describe('an offset', () => {
   });
 
   it.each([
-    ['--5s', 'a duration forwards or backwards, such as 600ms or -600ms'],
-    ['-', 'a duration forwards or backwards, such as 600ms or -600ms'],
+    ['--5s', 'a positive or negative duration, such as 600ms or -600ms'],
+    ['-', 'a positive or negative duration, such as 600ms or -600ms'],
     ['-600', 'a unit after the number: 600ms, 600s or 600m'],
   ])('%j is refused', (text, expected) => {
     expect(parseOffset(text)).toEqual({ ok: false, expected });

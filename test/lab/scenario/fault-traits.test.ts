@@ -8,6 +8,6 @@ test.each([
   ['mark', false],
   ['blocks', false],
   ['snapshots', false],
-] as const)('whether a replica is another server without its %s: %s', (files, expected) => {
+] as const)('losing its %s file forces a replica to rejoin as a new server: %s', (files, expected) => {
   expect(holdPromises(files)).toBe(expected);
 });

@@ -15,11 +15,11 @@ interface SchemaNode {
 }
 
 describe('the JSON Schema', () => {
-  it('in schema/ is the one that the parser goes by (npm run schema makes it anew)', () => {
+  it('in schema/ matches the parser (regenerate it with `npm run schema`)', () => {
     expect(readFileSync(file, 'utf8')).toBe(scenarioJsonSchema());
   });
 
-  it('describes every setting, except where the name of the setting says all', () => {
+  it('has a description for every setting, except selectors and mix weights', () => {
     const bare: string[] = [];
     const walk = (node: SchemaNode, path: string): void => {
       for (const [key, child] of Object.entries(node.properties ?? {})) {
@@ -37,9 +37,9 @@ describe('the JSON Schema', () => {
     expect(bare.filter((path) => !selectors.includes(path) && !weights.includes(path))).toEqual([]);
   });
 
-  it('tells an editor right from wrong without us', () => {
+  it('accepts valid scenarios and rejects invalid ones without the parser', () => {
     const text = JSON.parse(scenarioJsonSchema());
-    // zod overlooks a `required` that stands alone; every other validator minds it.
+    // zod ignores a subschema that has only `required`, unlike other validators, so check those separately.
     const { oneOf, ...item } = text.properties.timeline.items;
     expect(oneOf).toEqual(
       faultKinds.map((fault) => ({

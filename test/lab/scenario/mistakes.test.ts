@@ -10,7 +10,7 @@ const faultWanted =
   'exactly one fault: partition, network, disk, clock, crash, close, pause, suspend, wipe, state-machine, hand-over, membership';
 const topLevel = 'name, description, cluster, network, disk, workload, duration, timeline, expect';
 
-/** The whole message, without `f.yaml:` before each line. */
+/** Returns the lines of the error message for a scenario, without their `f.yaml:` prefix. */
 function mistakesIn(text: string): string[] {
   try {
     parseScenario({ text, file: 'f.yaml' });
@@ -22,7 +22,7 @@ function mistakesIn(text: string): string[] {
   return [];
 }
 
-describe('one mistake in a scenario is told with its place, what was found and what was expected', () => {
+describe('a validation problem is reported with its position, what was found and what was expected', () => {
   it.each<[string, string, string]>([
     [
       'an unknown key',
@@ -30,48 +30,44 @@ describe('one mistake in a scenario is told with its place, what was found and w
       `2:1: found the unknown key "nam", expected one of ${topLevel}; did you mean name?`,
     ],
     [
-      'an unknown key deep down',
+      'an unknown nested key',
       'duration: 5s\ntimeline:\n  - at: 1s\n    partition:\n      on: leader\n      direktion: both',
       '6:7: timeline[0].partition: found the unknown key "direktion", expected one of on, from, direction, shape, flap; did you mean direction?',
     ],
     ['a missing duration', 'name: x', `1:1: duration: found nothing, expected ${durationWanted}`],
+    ['an empty duration', 'duration:\nname: x', `1:10: duration: found nothing, expected ${durationWanted}`],
     [
-      'a duration left empty',
-      'duration:\nname: x',
-      `1:10: duration: found nothing, expected ${durationWanted}`,
-    ],
-    [
-      'a number without unit',
+      'a duration without a unit',
       'duration: 30',
       '1:11: duration: found 30, expected a unit after the number: 30ms, 30s or 30m',
     ],
     [
-      'a duration of nothing',
+      'a duration of zero',
       'duration: 0s',
       '1:11: duration: found "0s", expected a duration greater than 0ms',
     ],
     [
-      'a list for a mapping',
+      'a list instead of a mapping',
       'duration: 5s\ncluster: [3]',
-      '2:10: cluster: found [3], expected a mapping with keys out of replicas, spares, groups, backend, codec, shards, segment, scrub, reserve, election-timeout, heartbeat, apply-latency, clock-drift, snapshots, sessions, limits',
+      '2:10: cluster: found [3], expected a mapping with any of the keys replicas, spares, groups, backend, codec, shards, segment, scrub, reserve, election-timeout, heartbeat, apply-latency, clock-drift, snapshots, sessions, limits',
     ],
     [
-      'a mapping for a list',
+      'a mapping instead of a list',
       'duration: 5s\ntimeline: {at: 5s}',
-      '2:11: timeline: found a mapping with at, expected a list of faults, each beginning with a dash and `at`',
+      '2:11: timeline: found a mapping with at, expected a list of steps, each starting with a dash and `at`',
     ],
     [
-      'a fraction for a count',
+      'a fractional count',
       'duration: 5s\ncluster: {replicas: 2.5}',
-      '2:21: cluster.replicas: found 2.5, expected a whole number from 1 to 15',
+      '2:21: cluster.replicas: found 2.5, expected an integer from 1 to 15',
     ],
     [
       'a count out of range',
       'duration: 5s\ncluster: {replicas: 16}',
-      '2:21: cluster.replicas: found 16, expected a whole number from 1 to 15',
+      '2:21: cluster.replicas: found 16, expected an integer from 1 to 15',
     ],
     [
-      'a word that is none',
+      'an unknown backend',
       'duration: 5s\ncluster: {backend: file}',
       '2:20: cluster.backend: found "file", expected one of files, level; did you mean files?',
     ],
@@ -81,14 +77,14 @@ describe('one mistake in a scenario is told with its place, what was found and w
       `2:28: timeline[0].pause: found "leeder", expected ${selectorWanted}; did you mean leader?`,
     ],
     [
-      'a number for a selector',
+      'a number instead of a selector',
       'duration: 5s\ntimeline: [{at: 1s, pause: 2}]',
       '2:28: timeline[0].pause: found 2, expected a selector such as leader, or a mapping with `on`',
     ],
     [
       'a role in a list of ids',
       'duration: 5s\ntimeline: [{at: 1s, pause: [n1, leader]}]',
-      '2:28: timeline[0].pause: found [n1, leader], expected a list of replica ids such as [n1, n3]; "leader" is none',
+      '2:28: timeline[0].pause: found [n1, leader], expected a list of replica ids such as [n1, n3]; "leader" is not a replica id',
     ],
     [
       'a number in a list of ids',
@@ -96,14 +92,14 @@ describe('one mistake in a scenario is told with its place, what was found and w
       '2:33: timeline[0].pause[1]: found 2, expected a replica id such as n1',
     ],
     [
-      'sessions that expire before anybody can use them',
+      'a session timeout below the minimum',
       'duration: 5s\ncluster: {sessions: {timeout: 5ms}}',
       '2:31: cluster.sessions.timeout: found "5ms", expected at least 1s',
     ],
     [
-      'room for no session',
+      'a session limit of zero',
       'duration: 5s\ncluster: {sessions: {max: 0}}',
-      '2:27: cluster.sessions.max: found 0, expected a whole number from 1 to 1000000',
+      '2:27: cluster.sessions.max: found 0, expected an integer from 1 to 1000000',
     ],
     [
       'an empty list of ids',
@@ -111,169 +107,169 @@ describe('one mistake in a scenario is told with its place, what was found and w
       '2:28: timeline[0].pause: found an empty list, expected at least one replica id, such as [n1]',
     ],
     [
-      'a fault without a moment',
+      'a step without a start time',
       'duration: 5s\ntimeline: [{pause: n1}]',
       `2:12: timeline[0].at: found nothing, expected ${durationWanted}`,
     ],
     [
-      'an item without a fault',
+      'a step without a fault',
       'duration: 5s\ntimeline:\n  - at: 1s',
       `3:5: timeline[0]: found a mapping with at, expected ${faultWanted}`,
     ],
     [
-      'an item with two faults',
+      'a step with two faults',
       'duration: 5s\ntimeline:\n  - {at: 1s, pause: n1, crash: n2}',
       `3:5: timeline[0]: found a mapping with at, pause, crash, expected ${faultWanted}`,
     ],
     [
-      'a fault by its name alone',
+      'a step that is only the name of a fault',
       'duration: 5s\ntimeline: [partition]',
-      '2:12: timeline[0]: found "partition", expected a mapping with keys out of at, for, every, times, when, burst, partition, network, disk, clock, crash, close, pause, suspend, wipe, state-machine, hand-over, membership',
+      '2:12: timeline[0]: found "partition", expected a mapping with any of the keys at, for, every, times, when, burst, partition, network, disk, clock, crash, close, pause, suspend, wipe, state-machine, hand-over, membership',
     ],
     [
-      'a fault that lasts no time',
+      'a fault with a duration of zero',
       'duration: 5s\ntimeline: [{at: 1s, for: 0s, pause: n1}]',
       '2:26: timeline[0].for: found "0s", expected a duration greater than 0ms',
     ],
     [
-      'a shorthand where settings are needed',
+      'a selector shorthand for a fault that needs more settings',
       'duration: 5s\ntimeline: [{at: 1s, disk: leader}]',
-      '2:27: timeline[0].disk: found "leader", expected a mapping with keys out of on, fail, times, hang, latency, full, rot, places',
+      '2:27: timeline[0].disk: found "leader", expected a mapping with any of the keys on, fail, times, hang, latency, full, rot, places',
     ],
     [
-      'a disk fault that does not say what fails',
+      'a disk fault without a failure mode',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader}}]',
       '2:27: timeline[0].disk: found a mapping with on, expected exactly one of fail, hang, latency, full, rot',
     ],
     [
-      'a window that holds no message',
+      'a window smaller than one message',
       'duration: 5s\ncluster: {limits: {message: 2KiB, window: 1KiB}}',
-      '2:43: cluster.limits.window: found "1KiB", expected at least a message (2048B)',
+      '2:43: cluster.limits.window: found "1KiB", expected at least `limits.message` (2048B)',
     ],
     [
-      'a backlog below the window',
+      'a disk backlog smaller than the window plus one message',
       'duration: 5s\ncluster: {limits: {disk-backlog: 4MiB}}',
-      '2:34: cluster.limits.disk-backlog: found "4MiB", expected at least a window and a message (4456448B)',
+      '2:34: cluster.limits.disk-backlog: found "4MiB", expected at least `limits.window` plus `limits.message` (4456448B)',
     ],
     [
-      'an overload beyond the end',
+      'an overload that outlasts the run',
       'duration: 5s\nworkload: {overload: {at: 4s, for: 2s, operations-per-second: 10}}',
-      '2:22: workload.overload: found a mapping with at, for, operations-per-second, expected an overload that is over before the run ends at 5s',
+      '2:22: workload.overload: found a mapping with at, for, operations-per-second, expected an overload that ends before the run ends at 5s',
     ],
     [
-      'refusals demanded where nothing is too much',
+      'overload-refused without an overload',
       'duration: 5s\nexpect: {overload-refused: true}',
       '2:28: expect.overload-refused: found true, expected an overload in the workload to test it',
     ],
     [
-      'a disk that fails and hangs',
+      'a disk fault with both fail and hang',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, fail: sync, hang: true}}]',
       '2:27: timeline[0].disk: found a mapping with on, fail, hang, expected exactly one of fail, hang, latency, full, rot',
     ],
     [
-      'a disk that does not hang',
+      'a disk fault with hang: false',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, hang: false}}]',
       '2:46: timeline[0].disk.hang: found false, expected true',
     ],
     [
-      'a slow disk with a count',
+      'a disk fault with times but without fail',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, latency: 50ms, times: 2}}]',
       '2:62: timeline[0].disk.times: found 2, expected no `times` without `fail`',
     ],
     [
-      'an operation that a disk has not',
+      'an unknown disk operation',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, fail: reed}}]',
       '2:46: timeline[0].disk.fail: found "reed", expected one of read, write, sync; did you mean read?',
     ],
     [
-      'a full disk that fails',
+      'a disk fault with both full and fail',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, full: true, fail: write}}]',
       '2:27: timeline[0].disk: found a mapping with on, full, fail, expected exactly one of fail, hang, latency, full, rot',
     ],
     [
-      'a disk that is not full',
+      'a disk fault with full: false',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, full: false}}]',
-      '2:46: timeline[0].disk.full: found false, expected true, or how much is left, such as 64KiB',
+      '2:46: timeline[0].disk.full: found false, expected true, or the remaining free space, such as 64KiB',
     ],
     [
-      'a number for what is left of a disk',
+      'a bare number as the free space of a disk',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, full: 4096}}]',
-      '2:46: timeline[0].disk.full: found 4096, expected true, or how much is left, such as 64KiB',
+      '2:46: timeline[0].disk.full: found 4096, expected true, or the remaining free space, such as 64KiB',
     ],
     [
-      'a size without its unit for what is left of a disk',
+      'a string without a unit as the free space of a disk',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, full: "4096"}}]',
       '2:46: timeline[0].disk.full: found "4096", expected a size with its unit, such as 4096B, 256KiB or 2MiB',
     ],
     [
-      'rot of what does not rot',
+      'an unknown kind of file to corrupt',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, rot: block}}]',
       '2:45: timeline[0].disk.rot: found "block", expected one of blocks, hard-state, identity, mark, floor, snapshots; did you mean blocks?',
     ],
     [
-      'rot in no place',
+      'a rot fault with zero places',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, rot: blocks, places: 0}}]',
-      '2:61: timeline[0].disk.places: found 0, expected a whole number from 1 to 1000',
+      '2:61: timeline[0].disk.places: found 0, expected an integer from 1 to 1000',
     ],
     [
-      'places on a full disk',
+      'a disk fault with places but without rot',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, full: true, places: 2}}]',
       '2:60: timeline[0].disk.places: found 2, expected no `places` without `rot`',
     ],
     [
-      'rot with an end',
+      'a rot fault with a duration',
       'duration: 9s\ntimeline: [{at: 1s, for: 2s, disk: {on: leader, rot: blocks}}]',
-      '2:26: timeline[0].for: found "2s", expected no `for`: what has rotten stays so, until it is repaired',
+      '2:26: timeline[0].for: found "2s", expected no `for`: corrupted data stays corrupted until it is repaired',
     ],
     [
-      'a fault that comes again and again without a count',
+      'every without times',
       'duration: 9s\ntimeline: [{at: 1s, every: 2s, crash: n1}]',
-      '2:28: timeline[0].every: found "2s", expected `times` beside `every`',
+      '2:28: timeline[0].every: found "2s", expected `times` together with `every`',
     ],
     [
-      'a fault that comes several times at once',
+      'times without every',
       'duration: 9s\ntimeline: [{at: 1s, times: 2, crash: n1}]',
-      '2:28: timeline[0].times: found 2, expected `every` beside `times`',
+      '2:28: timeline[0].times: found 2, expected `every` together with `times`',
     ],
     [
-      'a fault that comes once every so long',
+      'a repeated fault with only one repetition',
       'duration: 9s\ntimeline: [{at: 1s, every: 2s, times: 1, crash: n1}]',
-      '2:39: timeline[0].times: found 1, expected a whole number from 2 to 10000',
+      '2:39: timeline[0].times: found 1, expected an integer from 2 to 10000',
     ],
     [
-      'a fault that comes again before it ended',
+      'a fault that repeats before it has ended',
       'duration: 9s\ntimeline: [{at: 1s, for: 2s, every: 2s, times: 3, crash: n1}]',
-      '2:37: timeline[0].every: found "2s", expected longer than `for` (2s): each time ends before the next begins',
+      '2:37: timeline[0].every: found "2s", expected an interval longer than `for` (2s), so that each repetition ends before the next starts',
     ],
     [
-      'a fault that comes again when all is over',
+      'a fault whose last repetition outlasts the run',
       'duration: 9s\ntimeline: [{at: 1s, for: 1s, every: 2s, times: 5, crash: n1}]',
-      '2:48: timeline[0].times: found 5, expected fewer: the last one starts at 9s and ends at 10s, and the run ends at 9s',
+      '2:48: timeline[0].times: found 5, expected fewer repetitions: the last one starts at 9s and ends at 10s, and the run ends at 9s',
     ],
     [
-      'a momentary fault that comes again when all is over',
+      'an instantaneous fault whose last repetition starts at the end of the run',
       'duration: 9s\ntimeline: [{at: 1s, every: 4s, times: 3, disk: {on: n1, rot: mark}}]',
-      '2:39: timeline[0].times: found 3, expected fewer: the last one starts at 9s, and the run ends at 9s',
+      '2:39: timeline[0].times: found 3, expected fewer repetitions: the last one starts at 9s, and the run ends at 9s',
     ],
     [
-      'a change of the membership that comes again',
+      'a repeated membership change',
       'duration: 9s\ncluster: {spares: 1}\ntimeline: [{at: 1s, every: 2s, times: 2, membership: {add: n4}}]',
-      '3:28: timeline[0].every: found "2s", expected no `every`: a membership is changed to another one once',
+      '3:28: timeline[0].every: found "2s", expected no `every`: a specific membership change cannot be repeated',
     ],
     [
-      'spares beside several groups',
+      'spares with several groups',
       'duration: 9s\ncluster: {groups: 2, spares: 1}',
-      '2:30: cluster.spares: found 1, expected none with several `groups`: their members stay the same',
+      '2:30: cluster.spares: found 1, expected no spares with several `groups`, because their membership is fixed',
     ],
     [
-      'a change of the members of several groups',
+      'a membership change with several groups',
       'duration: 9s\ncluster: {groups: 2}\ntimeline: [{at: 1s, membership: {remove: leader}}]',
-      '3:33: timeline[0].membership: found a mapping with remove, expected another fault with several `groups`: their members stay the same',
+      '3:33: timeline[0].membership: found a mapping with remove, expected no membership change with several `groups`, because their membership is fixed',
     ],
     [
-      'a stale read in several groups',
+      'stale-read with several groups',
       'duration: 9s\ncluster: {groups: 2, clock-drift: 1%}\nworkload: {reads: lease}\ntimeline: [{at: 1s, clock: {on: leader, rate: 0.5}}]\nexpect: {stale-read: true}',
-      '5:22: expect.stale-read: found true, expected no such demand with several `groups`: any of them may show it, or none',
+      '5:22: expect.stale-read: found true, expected this expectation only with a single group: with several `groups`, any or none of them may meet it',
     ],
     [
       'a misspelled shape',
@@ -281,74 +277,74 @@ describe('one mistake in a scenario is told with its place, what was found and w
       `2:32: timeline[0].partition: found "brigde", expected ${selectorWanted}; or a shape: bridge, ring; did you mean bridge?`,
     ],
     [
-      'a partition of nobody',
+      'a partition with neither on nor shape',
       'duration: 5s\ntimeline: [{at: 1s, partition: {direction: incoming}}]',
       `2:32: timeline[0].partition.on: found nothing, expected ${selectorWanted}`,
     ],
     [
       'a shape with a direction',
       'duration: 5s\ntimeline: [{at: 1s, partition: {shape: bridge, direction: incoming}}]',
-      '2:59: timeline[0].partition.direction: found "incoming", expected no `direction`: a shape cuts both ways',
+      '2:59: timeline[0].partition.direction: found "incoming", expected no `direction`: a shape cuts links in both directions',
     ],
     [
-      'a shape with another side',
+      'a shape with from',
       'duration: 5s\ntimeline: [{at: 1s, partition: {shape: bridge, from: n1}}]',
-      '2:54: timeline[0].partition.from: found "n1", expected no `from`: the shape says who sees whom',
+      '2:54: timeline[0].partition.from: found "n1", expected no `from`: the shape determines which replicas are connected',
     ],
     [
-      'somebody in a ring',
+      'a ring with on',
       'duration: 5s\ntimeline: [{at: 1s, partition: {shape: ring, on: n1}}]',
-      '2:50: timeline[0].partition.on: found "n1", expected no `on`: in a ring all replicas are alike',
+      '2:50: timeline[0].partition.on: found "n1", expected no `on`: a ring affects all replicas equally',
     ],
     [
-      'a ring of three',
+      'a ring of three replicas',
       'duration: 5s\ntimeline: [{at: 1s, partition: ring}]',
       '2:32: timeline[0].partition: found "ring", expected a cluster of at least 4 replicas for a ring; it has 3',
     ],
     [
-      'a bridge of two',
+      'a bridge in a cluster of two',
       'duration: 5s\ncluster: {replicas: 2}\ntimeline: [{at: 1s, partition: {shape: bridge}}]',
       '3:40: timeline[0].partition.shape: found "bridge", expected a cluster of at least 3 replicas for a bridge; it has 2',
     ],
     [
-      'a bridge over two replicas',
+      'a bridge that selects two replicas',
       'duration: 5s\ncluster: {replicas: 5}\ntimeline: [{at: 1s, partition: {shape: bridge, on: minority}}]',
       '3:52: timeline[0].partition.on: found "minority", expected one replica between the two halves, such as leader, one follower or n1',
     ],
     [
       'a replica cut off from itself',
       'duration: 5s\ntimeline: [{at: 1s, partition: {on: n1, from: [n1]}}]',
-      '2:47: timeline[0].partition.from: found [n1], expected somebody else than `on`: no link leads from a replica to itself',
+      '2:47: timeline[0].partition.from: found [n1], expected a replica other than `on`: a replica has no link to itself',
     ],
     [
-      'links from a replica to itself',
+      'a network fault from a replica to itself',
       'duration: 5s\ntimeline: [{at: 1s, network: {on: n1, from: n1, loss: 5%}}]',
-      '2:45: timeline[0].network.from: found "n1", expected somebody else than `on`: no link leads from a replica to itself',
+      '2:45: timeline[0].network.from: found "n1", expected a replica other than `on`: a replica has no link to itself',
     ],
     [
-      'strangers on the other side',
+      'an unknown replica in from',
       'duration: 5s\ntimeline: [{at: 1s, partition: {on: n1, from: n7}}]',
       '2:47: timeline[0].partition.from: found "n7", expected ids from n1 to n3; not n7',
     ],
     [
-      'reopening demanded of a disk that hangs',
+      'storage-reopened with a disk that only hangs',
       'duration: 5s\ntimeline: [{at: 1s, for: 2s, disk: {on: leader, hang: true}}]\nexpect: {storage-reopened: true}',
       '3:28: expect.storage-reopened: found true, expected a disk fault in the timeline to test it',
     ],
     [
-      'repair demanded where nothing rots',
+      'damage-repaired without a rot fault',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, fail: write}}]\nexpect: {damage-repaired: true}',
-      '3:27: expect.damage-repaired: found true, expected rot in the timeline to test it',
+      '3:27: expect.damage-repaired: found true, expected a `rot` fault in the timeline to test it',
     ],
     [
-      'settling where nothing happens',
+      'settles-within without any fault',
       'duration: 5s\nexpect: {settles-within: 2s}',
       '2:26: expect.settles-within: found "2s", expected a fault in the timeline to test it',
     ],
     [
-      'a disk fault with an end',
+      'a failing disk operation with a duration',
       'duration: 9s\ntimeline: [{at: 1s, for: 2s, disk: {on: leader, fail: write}}]',
-      '2:26: timeline[0].for: found "2s", expected no `for`: a disk fault ends by itself after `times` operations',
+      '2:26: timeline[0].for: found "2s", expected no `for`: this disk fault ends by itself after the number of operations in `times`',
     ],
     [
       'a network fault that changes nothing',
@@ -361,49 +357,49 @@ describe('one mistake in a scenario is told with its place, what was found and w
       '2:28: timeline[0].clock: found a mapping with on, offset, rate, expected an offset other than 0ms or a rate other than 1.0',
     ],
     [
-      'a change of the membership that changes nothing',
+      'an empty membership change',
       'duration: 5s\ntimeline: [{at: 1s, membership: {}}]',
       '2:33: timeline[0].membership: found an empty mapping, expected at least one of add, add-learners, promote, demote, remove, replace, update, any',
     ],
     [
-      'a role for a newcomer',
+      'a role instead of an id to add',
       'duration: 5s\ntimeline: [{at: 1s, membership: {add: leader}}]',
       '2:39: timeline[0].membership.add: found "leader", expected replica ids such as n4 or [n4, n5]',
     ],
     [
-      'a replacement by nobody',
+      'a replace that is not a mapping',
       'duration: 5s\ntimeline: [{at: 1s, membership: {replace: n1}}]',
       '2:43: timeline[0].membership.replace: found "n1", expected a mapping of replica ids to replica ids, such as {n1: n4}',
     ],
     [
-      'a replacement of nobody',
+      'an empty replace',
       'duration: 5s\ntimeline: [{at: 1s, membership: {replace: {}}}]',
       '2:43: timeline[0].membership.replace: found an empty mapping, expected a mapping of replica ids to replica ids, such as {n1: n4}',
     ],
     [
       'a replacement by a role',
       'duration: 5s\ntimeline: [{at: 1s, membership: {replace: {n1: leader}}}]',
-      '2:43: timeline[0].membership.replace: found a mapping with n1, expected a mapping of replica ids to replica ids, such as {n1: n4}; "leader" is no id',
+      '2:43: timeline[0].membership.replace: found a mapping with n1, expected a mapping of replica ids to replica ids, such as {n1: n4}; "leader" is not a replica id',
     ],
     [
-      'one replica for two places',
+      'one replica replacing two members',
       'duration: 5s\ntimeline: [{at: 1s, membership: {replace: {n1: n4, n2: n4}}}]',
-      '2:43: timeline[0].membership.replace: found a mapping with n1, n2, expected each replica once; n4 is there twice',
+      '2:43: timeline[0].membership.replace: found a mapping with n1, n2, expected each replica only once; n4 appears twice',
     ],
     [
-      'a change of the membership that is said and left to chance',
+      'a membership change that is both explicit and random',
       'duration: 5s\ntimeline: [{at: 1s, membership: {any: 1, remove: n1}}]',
-      '2:39: timeline[0].membership.any: found 1, expected no `any` beside add, add-learners, promote, demote, remove, replace, update',
+      '2:39: timeline[0].membership.any: found 1, expected no `any` together with add, add-learners, promote, demote, remove, replace, update',
     ],
     [
-      'a fault where nothing happened that it waited for',
+      'the selector "it" without when',
       'duration: 5s\ntimeline: [{at: 1s, pause: it}]',
-      '2:28: timeline[0].pause: found "it", expected a `when` beside `at`, or another selector than it',
+      '2:28: timeline[0].pause: found "it", expected a `when` in this step, or a selector other than `it`',
     ],
     [
-      'a change of the membership with an end',
+      'a membership change with a duration',
       'duration: 9s\ntimeline: [{at: 1s, for: 2s, membership: {remove: n1}}]',
-      '2:26: timeline[0].for: found "2s", expected no `for`: a change of the membership ends when it is done',
+      '2:26: timeline[0].for: found "2s", expected no `for`: a membership change ends when it completes',
     ],
     [
       'a segment smaller than the storage allows',
@@ -411,37 +407,37 @@ describe('one mistake in a scenario is told with its place, what was found and w
       '2:20: cluster.segment: found "63KiB", expected at least 64KiB',
     ],
     [
-      'a size without unit',
+      'a size without a unit',
       'duration: 5s\nexpect: {disk-at-most: 4096}',
       '2:24: expect.disk-at-most: found 4096, expected a size with its unit, such as 4096B, 256KiB or 2MiB',
     ],
     [
-      'a clock rate too exact',
+      'a clock rate with too many decimals',
       'duration: 5s\ntimeline: [{at: 1s, clock: {on: n1, rate: 1.00005}}]',
-      '2:43: timeline[0].clock.rate: found 1.00005, expected a multiple of the true rate from 0.1 to 10, to three decimals, such as 1.05',
+      '2:43: timeline[0].clock.rate: found 1.00005, expected a clock rate from 0.1 to 10 with at most three decimals, such as 1.05',
     ],
     [
-      'an endless clock rate',
+      'an infinite clock rate',
       'duration: 5s\ntimeline: [{at: 1s, clock: {on: n1, rate: .inf}}]',
-      '2:43: timeline[0].clock.rate: found Infinity, expected a multiple of the true rate from 0.1 to 10, to three decimals, such as 1.05',
+      '2:43: timeline[0].clock.rate: found Infinity, expected a clock rate from 0.1 to 10 with at most three decimals, such as 1.05',
     ],
     [
-      'a fraction for a percentage',
+      'a fraction instead of a percentage',
       'duration: 5s\nnetwork: {loss: 0.05}',
-      '2:17: network.loss: found 0.05, expected a percentage from 0% to 100%, with one decimal at most, such as 5% or 0.1%',
+      '2:17: network.loss: found 0.05, expected a percentage from 0% to 100% with at most one decimal, such as 5% or 0.1%',
     ],
     [
-      'a range the wrong way round',
+      'a reversed range',
       'duration: 5s\nnetwork: {latency: 9ms..1ms}',
-      '2:20: network.latency: found "9ms..1ms", expected the shorter end first: 1ms..9ms',
+      '2:20: network.latency: found "9ms..1ms", expected the shorter duration first: 1ms..9ms',
     ],
     [
-      'a yes of YAML 1.1',
+      'the YAML 1.1 boolean "yes"',
       'duration: 5s\ntimeline: [{at: 1s, crash: {on: n1, power: yes}}]',
       '2:44: timeline[0].crash.power: found "yes", expected true or false',
     ],
     [
-      'a mix of nothing',
+      'a mix with only zero weights',
       'duration: 5s\nworkload: {mix: {read: 0}}',
       '2:17: workload.mix: found a mapping with read, expected at least one weight above 0',
     ],
@@ -455,7 +451,7 @@ describe('one mistake in a scenario is told with its place, what was found and w
   });
 });
 
-describe('settings that contradict each other are told', () => {
+describe('conflicting settings are reported', () => {
   const cluster = (settings: string): string => `duration: 1m\ncluster: {${settings}}`;
   const fault = (item: string, replicas = 3): string =>
     `duration: 1m\ncluster: {replicas: ${replicas}}\ntimeline: [{at: 5s, ${item}}]`;
@@ -474,60 +470,60 @@ describe('settings that contradict each other are told', () => {
     [
       'a fixed election timeout',
       cluster('election-timeout: 500ms'),
-      '2:29: cluster.election-timeout: found "500ms", expected a range to draw from, above 0ms, such as 500ms..1s',
+      '2:29: cluster.election-timeout: found "500ms", expected a range for randomized timeouts that starts above 0ms, such as 500ms..1s',
     ],
     [
-      'an election timeout of nothing',
+      'an election timeout that starts at zero',
       cluster('election-timeout: 0ms..1s'),
-      '2:29: cluster.election-timeout: found "0ms..1s", expected a range to draw from, above 0ms, such as 150ms..300ms',
+      '2:29: cluster.election-timeout: found "0ms..1s", expected a range for randomized timeouts that starts above 0ms, such as 150ms..300ms',
     ],
     [
-      'a latency beyond the election timeout',
+      'a round trip as long as the election timeout',
       'duration: 1m\nnetwork: {latency: 250ms}',
-      '2:20: network.latency: found "250ms", expected a latency of less than 250ms one way, or a round trip outlasts the shortest election timeout (500ms) and nobody is ever elected',
+      '2:20: network.latency: found "250ms", expected a one-way latency below 250ms; otherwise a round trip takes longer than the shortest election timeout (500ms) and no leader is ever elected',
     ],
     [
-      'a fault at the end',
+      'a fault that starts at the end of the run',
       'duration: 5s\ntimeline: [{at: 5s, pause: n1}]',
-      '2:17: timeline[0].at: found "5s", expected a moment before the end of the run at 5s',
+      '2:17: timeline[0].at: found "5s", expected a time before the run ends at 5s',
     ],
     [
-      'a fault beyond the end',
+      'a fault that outlasts the run',
       'duration: 1m\ntimeline: [{at: 50s, for: 10.001s, pause: n1}]',
       '2:27: timeline[0].for: found "10.001s", expected at most 10s: the fault starts at 50s and the run ends at 1m',
     ],
     [
-      'a replica that is not there',
+      'an unknown replica',
       fault('pause: n4'),
       '3:28: timeline[0].pause: found "n4", expected ids from n1 to n3; not n4',
     ],
     [
-      'two replicas that are not there',
+      'two unknown replicas',
       fault('pause: {on: [n1, n5, n4]}'),
       '3:33: timeline[0].pause.on: found [n1, n5, n4], expected ids from n1 to n3; not n5, n4',
     ],
     [
-      'more followers than there are',
+      'more followers than the cluster has',
       fault('pause: 3 followers'),
-      '3:28: timeline[0].pause: found "3 followers", expected at most 2 followers; the cluster has 3 replicas, and one of them leads',
+      '3:28: timeline[0].pause: found "3 followers", expected at most 2 followers; the cluster has 3 replicas, and one of them is the leader',
     ],
     [
-      'more followers than the one',
+      'two followers in a cluster of two',
       fault('pause: 2 followers', 2),
-      '3:28: timeline[0].pause: found "2 followers", expected at most 1 follower; the cluster has 2 replicas, and one of them leads',
+      '3:28: timeline[0].pause: found "2 followers", expected at most 1 follower; the cluster has 2 replicas, and one of them is the leader',
     ],
     [
       'a follower in a cluster of one',
       fault('pause: follower', 1),
-      '3:28: timeline[0].pause: found "follower", expected a selector other than followers; the cluster has 1 replica, and it leads',
+      '3:28: timeline[0].pause: found "follower", expected a selector other than followers; the cluster has 1 replica, which is the leader',
     ],
     [
-      'more at random than there are',
+      'more random replicas than the cluster has',
       fault('pause: 4 random'),
       '3:28: timeline[0].pause: found "4 random", expected at most 3 at random; the cluster has 3 replicas',
     ],
     [
-      'a partition of everyone',
+      'a partition that selects all replicas',
       fault('partition: {on: all}'),
       '3:37: timeline[0].partition.on: found "all", expected at least one replica on the other side of the partition',
     ],
@@ -537,77 +533,77 @@ describe('settings that contradict each other are told', () => {
       '3:32: timeline[0].partition: found "leader", expected at least one replica on the other side of the partition',
     ],
     [
-      'a newcomer without a machine',
+      'adding a member for which there is no spare machine',
       fault('membership: {add: [n3, n4, n5]}'),
-      '3:39: timeline[0].membership.add: found [n3, n4, n5], expected ids of machines, n1 to n3; not n4, n5 (cluster.spares says how many)',
+      '3:39: timeline[0].membership.add: found [n3, n4, n5], expected machine ids from n1 to n3; not n4, n5 (raise cluster.spares for more machines)',
     ],
     [
-      'a newcomer that is a member',
+      'adding an existing member',
       fault('membership: {add: n3}'),
-      '3:39: timeline[0].membership.add: found "n3", expected ids of no members; not n3',
+      '3:39: timeline[0].membership.add: found "n3", expected ids that are not members yet; not n3',
     ],
     [
-      'a member replaced by another one',
+      'replacing a member with another member',
       fault('membership: {replace: {n1: n2}}'),
-      '3:43: timeline[0].membership.replace: found a mapping with n1, expected ids of no members; not n2',
+      '3:43: timeline[0].membership.replace: found a mapping with n1, expected ids that are not members yet; not n2',
     ],
     [
-      'a leaver that has left, by the time of the step and not by its place in the file',
+      'removing a member twice, judged in time order and not in file order',
       'duration: 1m\ntimeline:\n  - {at: 9s, membership: {remove: n3}}\n  - {at: 5s, membership: {remove: n3}}',
-      '3:35: timeline[0].membership.remove: found "n3", expected ids of members, then n1, n2; not n3',
+      '3:35: timeline[0].membership.remove: found "n3", expected ids of members at that time (n1, n2); not n3',
     ],
     [
-      'a stranger replaced',
+      'replacing a non-member',
       'duration: 1m\ncluster: {spares: 2}\ntimeline: [{at: 5s, membership: {replace: {n4: n5}}}]',
-      '3:43: timeline[0].membership.replace: found a mapping with n4, expected ids of members, then n1, n2, n3; not n4',
+      '3:43: timeline[0].membership.replace: found a mapping with n4, expected ids of members at that time (n1, n2, n3); not n4',
     ],
     [
-      'a change that leaves nobody',
+      'removing all members',
       fault('membership: {remove: [n1, n2, n3]}'),
-      '3:33: timeline[0].membership: found a mapping with remove, expected at least one member to be left',
+      '3:33: timeline[0].membership: found a mapping with remove, expected at least one member to remain',
     ],
     [
-      'a spare that is not there',
+      'an id beyond the last spare',
       'duration: 1m\ncluster: {spares: 1}\ntimeline: [{at: 5s, crash: n5}]',
       '3:28: timeline[0].crash: found "n5", expected ids from n1 to n4; not n5',
     ],
     [
-      'a change of the membership that nobody asks for',
+      'membership-within without a membership change',
       'duration: 1m\nexpect: {membership-within: 5s}',
-      '2:29: expect.membership-within: found "5s", expected a change of the membership in the timeline to test it',
+      '2:29: expect.membership-within: found "5s", expected a membership change in the timeline to test it',
     ],
     [
-      'a storage that nothing makes reopen',
+      'storage-reopened without any fault',
       'duration: 1m\nexpect: {storage-reopened: true}',
       '2:28: expect.storage-reopened: found true, expected a disk fault in the timeline to test it',
     ],
     [
-      'reads by a lease without a bound on clocks',
+      'lease reads without a bound on clock drift',
       'duration: 1m\nworkload: {reads: lease}',
-      '2:19: workload.reads: found "lease", expected a `clock-drift` of the cluster, such as 10%, or no reads by a lease',
+      '2:19: workload.reads: found "lease", expected `cluster.clock-drift` to be set, for example to 10%, because lease reads depend on it',
     ],
     [
-      'a stale read of a kind that is never stale',
+      'stale-read without lease reads',
       'duration: 1m\nexpect: {stale-read: true}',
-      '2:22: expect.stale-read: found true, expected `reads: lease`: no other read is ever stale',
+      '2:22: expect.stale-read: found true, expected `reads: lease` in the workload, because only lease reads can be stale',
     ],
     [
-      'a stale read that no clock explains',
+      'stale-read with clock drift within the bound',
       'duration: 1m\ncluster: {clock-drift: 10%}\nworkload: {reads: lease}\nexpect: {stale-read: true}\ntimeline: [{at: 1s, clock: {on: n1, rate: 0.9}}]',
       '4:22: expect.stale-read: found true, expected a clock fault in the timeline that drifts by more than the declared 10%',
     ],
     [
-      'a transfer that nothing interrupts',
+      'snapshot-resumed without any fault',
       'duration: 1m\nexpect: {snapshot-resumed: true}',
-      '2:28: expect.snapshot-resumed: found true, expected a fault in the timeline that takes the leader away from a transfer',
+      '2:28: expect.snapshot-resumed: found true, expected a fault in the timeline that can interrupt the leader during a snapshot transfer',
     ],
     [
-      'a new leader that nothing calls for',
+      'new-leader-within without any fault',
       'duration: 1m\nexpect: {new-leader-within: 2s}',
       '2:29: expect.new-leader-within: found "2s", expected a fault in the timeline to test it',
     ],
     [
-      'a step down that nothing calls for',
+      'step-down-within without a partition or network fault',
       `${fault('pause: n1')}\nexpect: {step-down-within: 2s}`,
       '4:28: expect.step-down-within: found "2s", expected a partition or network fault in the timeline to test it',
     ],
@@ -618,55 +614,66 @@ describe('settings that contradict each other are told', () => {
   it.each([
     ['a heartbeat of half the election timeout', cluster('heartbeat: 250ms')],
     ['a latency just below half the election timeout', 'duration: 1m\nnetwork: {latency: 249ms}'],
-    ['all but one of the followers and the leader', fault('pause: 2 followers')],
-    ['everyone at random', fault('pause: 3 random')],
+    ['all followers selected by their count', fault('pause: 2 followers')],
+    ['all replicas selected at random', fault('pause: 3 random')],
     ['the last replica', fault('pause: n3')],
     ['a partition of all but one', fault('partition: 2 random')],
     ['one of two replicas cut off', fault('partition: minority', 2)],
-    ['a crash of everyone', fault('crash: all')],
+    ['a crash of all replicas', fault('crash: all')],
     ['the smallest segment that the storage allows', cluster('segment: 64KiB')],
-    ['a member that comes back', fault('membership: {remove: n3}}, {at: 9s, membership: {add: n3}')],
     [
-      'anybody once the leader, whoever it is, was removed',
+      'adding a member back after removing it',
+      fault('membership: {remove: n3}}, {at: 9s, membership: {add: n3}'),
+    ],
+    [
+      'adding any id after removing the leader, whose id is unknown',
       fault('membership: {remove: leader}}, {at: 9s, membership: {add: n1}'),
     ],
     [
-      'more followers than at first, in a cluster that grows',
+      'more followers than the initial cluster has, if the cluster grows',
       'duration: 1m\ncluster: {spares: 1}\ntimeline: [{at: 5s, membership: {add: n4}}, {at: 9s, pause: 3 followers}]',
     ],
-  ])('but not %s', (_, text) => {
+  ])('but %s is accepted', (_, text) => {
     expect(mistakesIn(text)).toEqual([]);
   });
 });
 
-describe('a text that is no YAML is told', () => {
+describe('a text that is not a usable YAML document is reported', () => {
   it.each<[string, string, string]>([
-    ['an empty text', '', '1:1: found an empty document, expected a scenario: at least `duration: 30s`'],
+    [
+      'an empty text',
+      '',
+      '1:1: found an empty document, expected a scenario with at least a duration, such as `duration: 30s`',
+    ],
     [
       'only comments',
       '# a\n# b\n',
-      '1:1: found an empty document, expected a scenario: at least `duration: 30s`',
+      '1:1: found an empty document, expected a scenario with at least a duration, such as `duration: 30s`',
     ],
-    ['only null', '~', '1:1: found an empty document, expected a scenario: at least `duration: 30s`'],
-    ['only a word', 'hello', `1:1: found "hello", expected a mapping with keys out of ${topLevel}`],
+    [
+      'only null',
+      '~',
+      '1:1: found an empty document, expected a scenario with at least a duration, such as `duration: 30s`',
+    ],
+    ['only a word', 'hello', `1:1: found "hello", expected a mapping with any of the keys ${topLevel}`],
     ['a tab', 'duration: 5s\ncluster:\n\treplicas: 3', '3:1: found a tab as indentation, expected spaces'],
     [
       'two documents',
       'duration: 5s\n---\nduration: 6s',
-      '2:1: found a second document after ---, expected one scenario a file',
+      '2:1: found a second document after ---, expected one scenario per file',
     ],
     [
-      'a key twice',
+      'a duplicate key',
       'duration: 5s\nname: a\nduration: 6s',
-      '3:1: found the key duration a second time, expected each key once',
+      '3:1: found the key duration a second time, expected each key only once',
     ],
     [
-      'a key twice in a flow',
+      'a duplicate key in a flow mapping',
       'duration: 5s\ncluster: {"replicas": 3, "replicas": 5}',
-      '2:26: found the key "replicas" a second time, expected each key once',
+      '2:26: found the key "replicas" a second time, expected each key only once',
     ],
     [
-      'a value of two',
+      'a nested mapping on one line',
       'duration: a: b',
       '1:11: found "duration: a: b", expected valid YAML (Nested mappings are not allowed in compact mappings)',
     ],
@@ -683,43 +690,41 @@ describe('a text that is no YAML is told', () => {
     [
       'an alias',
       'duration: &a 5s\nworkload: {timeout: *a}',
-      '2:21: found the alias *a, expected the value itself; aliases are not used here',
+      '2:21: found the alias *a, expected the value itself; aliases are not supported',
     ],
     [
-      'an alias of nothing',
+      'an alias without an anchor',
       'duration: *a',
-      '1:11: found the alias *a, expected the value itself; aliases are not used here',
+      '1:11: found the alias *a, expected the value itself; aliases are not supported',
     ],
   ])('%s', (_, text, message) => {
     expect(mistakesIn(text)).toEqual([message]);
   });
 
-  it('a bomb of aliases is refused before it goes off', () => {
+  it('an alias bomb is refused without being expanded', () => {
     const lists = Array.from({ length: 30 }, (_, i) => `- &l${i + 1} [${`*l${i}, `.repeat(10)}]`);
     const found = mistakesIn(`- &l0 x\n${lists.join('\n')}`);
     expect(found).toHaveLength(300);
-    expect(found[0]).toBe('2:8: found the alias *l0, expected the value itself; aliases are not used here');
+    expect(found[0]).toBe('2:8: found the alias *l0, expected the value itself; aliases are not supported');
   });
 
-  it('nesting without end is one mistake', () => {
+  it('extremely deep nesting is reported as one problem', () => {
     for (const open of ['[', '{a: ', '- ']) {
       const found = mistakesIn(`duration: 5s\ntimeline:\n  ${open.repeat(50_000)}`);
       expect(found, open).toHaveLength(1);
-      expect(found[0]).toMatch(
-        /nesting too deep to be read, expected a scenario, which has 5 levels at most$/,
-      );
+      expect(found[0]).toMatch(/nesting too deep to parse, expected a scenario, which has at most 5 levels$/);
     }
   });
 
-  it('a text too large to be a scenario is not read at all', () => {
+  it('a text above the size limit is refused without being parsed', () => {
     expect(mistakesIn(`duration: 5s\n#${'x'.repeat(300_000)}`)).toEqual([
       '1:1: found 300014 characters, expected a scenario of at most 262144 characters',
     ]);
   });
 });
 
-describe('several mistakes', () => {
-  it('are all told at once, in the order of the file', () => {
+describe('several validation problems', () => {
+  it('are all reported at once, in file order', () => {
     const text = `
 duration: 10s
 duration: 20s
@@ -751,7 +756,7 @@ expect: {recovery-within: soon}
     ]);
   });
 
-  it('are there as data too', () => {
+  it('are also available as structured data on the error', () => {
     try {
       parseScenario({ text: 'duration: 5\nclusters: 3', file: 'cases/x.yaml' });
       expect.unreachable();

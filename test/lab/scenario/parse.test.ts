@@ -20,7 +20,7 @@ const noChange = {
 } as const;
 
 describe('a scenario', () => {
-  it('of nothing but a duration has every default', () => {
+  it('with only a duration gets all defaults', () => {
     expect(parse('duration: 30s')).toEqual({
       name: 'my-case',
       description: '',
@@ -97,7 +97,7 @@ describe('a scenario', () => {
     } satisfies Scenario);
   });
 
-  it('says in full what it says', () => {
+  it('keeps every setting that is given explicitly', () => {
     const text = `
 name: everything
 description: All settings at once.
@@ -384,11 +384,11 @@ expect:
         ],
       },
     ],
-  ])('knows the fault %s', (item, fault) => {
+  ])('accepts the fault %s', (item, fault) => {
     expect(faultOf(item)).toEqual(fault);
   });
 
-  it('has its timeline in order of time, and in file order at one moment', () => {
+  it('sorts its timeline by time, and keeps file order for equal times', () => {
     const { timeline } = parse(`duration: 1m
 timeline:
   - {at: 20s, pause: n1}
@@ -404,7 +404,7 @@ timeline:
     ]);
   });
 
-  it('has a fault that comes again and again once for each time, among all others', () => {
+  it('expands a repeated fault into one step per repetition, sorted among the other steps', () => {
     const { timeline } = parse(`duration: 1m
 timeline:
   - {at: 5s, for: 1s, every: 3s, times: 3, crash: {on: all, power: true}}
@@ -419,7 +419,7 @@ timeline:
     expect(Object.keys(timeline[0] ?? {}).sort()).toEqual(['atMs', 'fault', 'forMs', 'line']);
   });
 
-  it('may last exactly as long as a fault that comes again and again', () => {
+  it('may end exactly when the last repetition of a fault ends', () => {
     const repeated = 'duration: 10s\ntimeline: [{at: 1s, for: 1s, every: 4s, times: 3, pause: n1}]';
     expect(parse(repeated).timeline).toHaveLength(3);
   });
@@ -429,11 +429,11 @@ timeline:
     ['C:\\cases\\one.yml', 'one'],
     ['no-extension', 'no-extension'],
     ['.yaml', 'scenario'],
-  ])('in the file %s is called %s when it does not say otherwise', (file, name) => {
+  ])('in the file %s has the default name %s', (file, name) => {
     expect(parse('duration: 1s', file).name).toBe(name);
   });
 
-  it('reads the same with Windows line ends, a byte order mark, and as JSON', () => {
+  it('parses identically with Windows line endings, with a byte order mark, and as JSON', () => {
     const text = 'name: same\nduration: 10s\ntimeline:\n  - at: 1s\n    crash: n1\n';
     const plain = parse(text);
     expect(parse(text.replaceAll('\n', '\r\n'))).toEqual(plain);
@@ -442,17 +442,17 @@ timeline:
     expect(parse(json)).toEqual(plain);
   });
 
-  it('may last exactly as long as its last fault', () => {
+  it('may end exactly when its last fault ends', () => {
     expect(parse('duration: 10s\ntimeline: [{at: 4s, for: 6s, pause: n1}]').timeline).toHaveLength(1);
   });
 
-  it('is plain data', () => {
+  it('survives a JSON round trip', () => {
     const scenario = parse('duration: 10s\ntimeline: [{at: 4s, pause: [n1, n2]}]');
     expect(JSON.parse(JSON.stringify(scenario))).toEqual(scenario);
   });
 });
 
-describe('whatever the text', () => {
+describe('parsing arbitrary input', () => {
   const refusedOrRead = (text: string): void => {
     try {
       parse(text);
@@ -470,7 +470,7 @@ describe('whatever the text', () => {
     }
   };
 
-  it('a scenario is read or its mistakes are told, never anything else', () => {
+  it('any text either parses or throws a ScenarioError with valid positions', () => {
     const piece = fc.constantFrom(
       ...[
         'duration',
@@ -514,7 +514,7 @@ describe('whatever the text', () => {
     fc.assert(fc.property(texts, refusedOrRead), { numRuns: 2000 });
   });
 
-  it('values of any kind anywhere are told, never thrown about', () => {
+  it('any JSON value either parses or throws a ScenarioError with valid positions', () => {
     const keys = fc.constantFrom(
       ...[
         'duration',

@@ -27,7 +27,7 @@ describe('a selector', () => {
     ['all', { kind: 'all' }],
     ['n1', { kind: 'ids', ids: ['n1'] }],
     ['n12', { kind: 'ids', ids: ['n12'] }],
-  ])('%s is understood', (text, selector) => {
+  ])('%s is parsed', (text, selector) => {
     expect(parseSelector(text)).toEqual({ ok: true, value: selector });
     expect(text).toMatch(new RegExp(selectorPattern));
   });
@@ -36,7 +36,7 @@ describe('a selector', () => {
     expect(parseSelector('  2   followers ')).toEqual({ ok: true, value: { kind: 'followers', count: 2 } });
   });
 
-  it('named in a message as an example is one that is understood', () => {
+  it('that error messages give as an example is valid', () => {
     for (const word of selectorWords) expect(parseSelector(word).ok, word).toBe(true);
   });
 
@@ -56,13 +56,13 @@ describe('a selector', () => {
     expect(parseSelector(text)).toEqual({ ok: false, expected });
   });
 
-  it('never throws, whatever the text', () => {
+  it('is parsed without throwing, whatever the input', () => {
     fc.assert(fc.property(fc.string(), (text) => typeof parseSelector(text).ok === 'boolean'));
   });
 });
 
 describe('a list of replica ids', () => {
-  it('is read in its order, and a single one is a list of one', () => {
+  it('keeps its order, and a single id becomes a list of one', () => {
     expect(parseReplicaIds(['n3', 'n1'])).toEqual({ ok: true, value: ['n3', 'n1'] });
     expect(parseReplicaId(' n3 ')).toEqual({ ok: true, value: ['n3'] });
     expect(parseReplicaId('leader')).toEqual({ ok: false, expected: replicaIdsExpected });
@@ -70,15 +70,15 @@ describe('a list of replica ids', () => {
 
   it.each([
     [[], 'at least one replica id, such as [n1]'],
-    [['n1', 'leader'], 'a list of replica ids such as [n1, n3]; "leader" is none'],
-    [['n1', 'n2', 'n1'], 'each replica once; n1 is there twice'],
+    [['n1', 'leader'], 'a list of replica ids such as [n1, n3]; "leader" is not a replica id'],
+    [['n1', 'n2', 'n1'], 'each replica only once; n1 appears twice'],
   ])('%j is refused', (ids, expected) => {
     expect(parseReplicaIds(ids)).toEqual({ ok: false, expected });
   });
 });
 
 describe('replacements', () => {
-  it('are pairs, in their order', () => {
+  it('are parsed into pairs, in order', () => {
     expect(parseReplacements({ n1: 'n4', n3: 'n5' })).toEqual({
       ok: true,
       value: [
@@ -90,9 +90,9 @@ describe('replacements', () => {
 
   it.each<[Record<string, string>, string]>([
     [{}, replacementsExpected],
-    [{ n1: 'n1' }, 'each replica once; n1 is there twice'],
-    [{ n1: 'n2', n2: 'n3' }, 'each replica once; n2 is there twice'],
-    [{ leader: 'n4' }, `${replacementsExpected}; "leader" is no id`],
+    [{ n1: 'n1' }, 'each replica only once; n1 appears twice'],
+    [{ n1: 'n2', n2: 'n3' }, 'each replica only once; n2 appears twice'],
+    [{ leader: 'n4' }, `${replacementsExpected}; "leader" is not a replica id`],
   ])('%j is refused', (pairs, expected) => {
     expect(parseReplacements(pairs)).toEqual({ ok: false, expected });
   });

@@ -10,23 +10,26 @@ const textOf = (file: string): string => readFileSync(new URL(file, folder), 'ut
 const shipped = (name: string): Scenario =>
   parseScenario({ text: textOf(`${name}.yaml`), file: `scenarios/${name}.yaml` });
 
-describe('every shipped scenario', () => {
-  it.each(files)('%s is sound, named like its file, told as a story, and known to editors', (file) => {
-    const text = textOf(file);
-    const scenario = parseScenario({ text, file });
-    expect(`${scenario.name}.yaml`).toBe(file);
-    expect(scenario.description).not.toBe('');
-    expect(text).toMatch(/^# yaml-language-server: \$schema=\.\.\/schema\/scenario\.schema\.json\n#\n# \S/);
-    expect(scenario.expect.unavailableAtMostMs).not.toBeNull();
-  });
+describe('every built-in scenario', () => {
+  it.each(files)(
+    '%s is valid, is named like its file, and has a description, a schema header and an availability bound',
+    (file) => {
+      const text = textOf(file);
+      const scenario = parseScenario({ text, file });
+      expect(`${scenario.name}.yaml`).toBe(file);
+      expect(scenario.description).not.toBe('');
+      expect(text).toMatch(/^# yaml-language-server: \$schema=\.\.\/schema\/scenario\.schema\.json\n#\n# \S/);
+      expect(scenario.expect.unavailableAtMostMs).not.toBeNull();
+    },
+  );
 });
 
-describe('the founding matrix', () => {
-  it('has a fault-free baseline', () => {
+describe('the basic scenarios', () => {
+  it('baseline has no faults', () => {
     expect(shipped('baseline').timeline).toEqual([]);
   });
 
-  it('cuts the leader of three off for 30 s and wants another within 2 s', () => {
+  it('partition-leader isolates the leader of three replicas for 30 s, and expects a new leader within 2 s', () => {
     const { cluster, timeline, expect: bounds } = shipped('partition-leader');
     expect(cluster.replicas).toBe(3);
     expect(timeline).toMatchObject([
@@ -36,7 +39,7 @@ describe('the founding matrix', () => {
     expect(bounds.stepDownWithinMs).not.toBeNull();
   });
 
-  it('fails one write on a follower, then one on the leader, and wants both storages reopened', () => {
+  it('persist-failure fails one write on a follower and one on the leader, and expects both to reopen their storage', () => {
     const { cluster, timeline, expect: bounds } = shipped('persist-failure');
     expect(cluster.replicas).toBe(3);
     expect(timeline.map(({ fault }) => fault)).toEqual([
@@ -46,7 +49,7 @@ describe('the founding matrix', () => {
     expect(bounds.storageReopened).toBe(true);
   });
 
-  it('moves the clock of one of two by more than 500 ms for 10 s, forwards and backwards', () => {
+  it('clock-skew shifts a clock in a cluster of two by more than 500 ms for 10 s, forwards and backwards', () => {
     const { cluster, timeline } = shipped('clock-skew');
     expect(cluster.replicas).toBe(2);
     for (const step of timeline) expect(step).toMatchObject({ forMs: 10_000, fault: { kind: 'clock' } });
@@ -56,9 +59,9 @@ describe('the founding matrix', () => {
   });
 });
 
-describe('the matrix of links', () => {
+describe('the network scenarios', () => {
   it.each(['bridge', 'ring'])(
-    'leaves a %s in place until the end, and takes the leader away meanwhile',
+    '%s keeps its partition until the end of the run, and pauses the leader meanwhile',
     (name) => {
       const { timeline, expect: bounds } = shipped(name);
       expect(timeline).toContainEqual(
@@ -71,7 +74,7 @@ describe('the matrix of links', () => {
     },
   );
 
-  it('silences and deafens a leader, and leaves two links that carry one way only', () => {
+  it('one-way drops the incoming and then the outgoing messages of the leader, and leaves two one-way links until the end', () => {
     const { timeline, expect: bounds } = shipped('one-way');
     const cuts = timeline.map(({ forMs, fault }) =>
       fault.kind === 'partition' && fault.shape === 'cut-off'
@@ -88,7 +91,7 @@ describe('the matrix of links', () => {
   });
 });
 
-describe('bad days of disks', () => {
+describe('the disk scenarios', () => {
   const strikes = (name: string): string[] =>
     shipped(name).timeline.map(({ fault }) => {
       const [how, on] = fault.kind === 'disk' ? [fault.how, fault.on.kind] : [fault.kind, ''];
@@ -96,7 +99,7 @@ describe('bad days of disks', () => {
       return `${operation}${how} ${on}`.trim();
     });
 
-  it('cuts the power of all replicas at once, 100 times, and lets them serve between', () => {
+  it('power-cut simulates power loss on all replicas 100 times, with time to elect a leader in between', () => {
     const { timeline, cluster } = shipped('power-cut');
     expect(timeline).toHaveLength(100);
     for (const { fault } of timeline)
@@ -109,7 +112,7 @@ describe('bad days of disks', () => {
     { name: 'bit-rot', what: 'blocks', scrubbed: ['n2', 'n5'] },
     { name: 'snapshot-rot', what: 'snapshots', scrubbed: [] },
   ])(
-    'lets $what rot on one replica, on a minority and on each in the end, and opens them anew or scrubs',
+    '$name corrupts the $what of every replica, and detects each corruption by a restart or a scrub',
     ({ name, what, scrubbed }) => {
       const { timeline, cluster, durationMs, expect: bounds } = shipped(name);
       const foundByScrub: string[] = [];
@@ -136,7 +139,7 @@ describe('bad days of disks', () => {
     },
   );
 
-  it('loses hard states, an identity and whole databases, of a minority each time, and opens all of them anew', () => {
+  it('lost-hard-state destroys hard states, an identity and databases, each time on a minority, and restarts those replicas', () => {
     const { timeline, cluster, expect: bounds } = shipped('lost-hard-state');
     const lost = timeline.flatMap(({ atMs, fault }) =>
       fault.kind === 'disk' && fault.how === 'rots' && fault.places === 'all' && fault.on.kind === 'ids'
@@ -165,7 +168,7 @@ describe('bad days of disks', () => {
     expect(bounds.damageRepaired).toBe(true);
   });
 
-  it('fills the disk of one, of the leader, of all, and frees each', () => {
+  it('disk-full and disk-full-at-once fill and then free the disks of a follower, the leader, and all replicas', () => {
     for (const name of ['disk-full', 'disk-full-at-once']) {
       expect(strikes(name)).toEqual(['fills followers', 'fills leader', 'fills all']);
       for (const { forMs } of shipped(name).timeline) expect(forMs).not.toBeNull();
@@ -176,13 +179,14 @@ describe('bad days of disks', () => {
       expect([left > 0, left < cluster.reserveBytes]).toEqual([true, true]);
     }
     expect(nearly.stepsAside).toBe(true);
-    // Shorter, and one that takes all it is sent passes: what is written meanwhile fits into a quarter of the reserve.
+    // In a shorter fault, a replica that keeps accepting entries would pass too, because the writes would fit
+    // in a quarter of the reserve.
     for (const { forMs } of timeline.slice(0, 2)) expect(forMs).toBeGreaterThanOrEqual(16_000);
     const { expect: atOnce } = shipped('disk-full-at-once');
     expect([atOnce.storageReopened, atOnce.newLeaderWithinMs !== null]).toEqual([true, true]);
   });
 
-  it('fails reads, writes and syncs on the leader and on followers in turn', () => {
+  it('disk-errors fails reads, writes and syncs on the leader and on followers in turn', () => {
     expect(strikes('disk-errors')).toEqual([
       'write fails leader',
       'sync fails followers',
@@ -196,11 +200,11 @@ describe('bad days of disks', () => {
   });
 });
 
-describe('the overload', () => {
-  it('asks ten times what the limits let through, beside a slow follower and a disk that hangs', () => {
+describe('the overload scenario', () => {
+  it('offers several times the load that the limits admit, with a slow follower and a hanging disk', () => {
     const { cluster, network, workload, timeline, expect: bounds } = shipped('overload');
     const { overload } = workload;
-    // A round trip for each full set of uncommitted entries, of at least 32 bytes each.
+    // The capacity is one full set of uncommitted entries, of at least 32 bytes each, per round trip.
     const roundTripMs = network.latency.fromMs * 2;
     const capacity = (cluster.limits.uncommittedBytes / 32 / roundTripMs) * 1000;
     expect(overload?.operationsPerSecond).toBeGreaterThan(capacity * 3);
@@ -210,10 +214,10 @@ describe('the overload', () => {
   });
 });
 
-describe('the changing matrix', () => {
+describe('the membership and snapshot scenarios', () => {
   const changes = (name: string): readonly Fault[] => shipped(name).timeline.map(({ fault }) => fault);
 
-  it('replaces every first member, one by one, under load', () => {
+  it('rolling-replacement replaces every initial member, one by one', () => {
     const { cluster } = shipped('rolling-replacement');
     const replaced = changes('rolling-replacement').flatMap((fault) =>
       fault.kind === 'membership' ? fault.replace : [],
@@ -221,7 +225,7 @@ describe('the changing matrix', () => {
     expect(replaced.map(({ id }) => id)).toEqual(idsUpTo(cluster.replicas));
   });
 
-  it('grows from one to five, and shrinks back to one', () => {
+  it('grow-and-shrink grows the cluster to five members, and shrinks it to one', () => {
     let members = idsUpTo(shipped('grow-and-shrink').cluster.replicas);
     const sizes = changes('grow-and-shrink').flatMap((fault) => {
       if (fault.kind !== 'membership') return [];
@@ -233,7 +237,7 @@ describe('the changing matrix', () => {
     expect([Math.max(...sizes), sizes.at(-1)]).toEqual([5, 1]);
   });
 
-  it('removes whoever leads', () => {
+  it('remove-leader removes the current leader', () => {
     expect(changes('remove-leader')).toContainEqual(
       expect.objectContaining({ kind: 'membership', remove: { kind: 'leader' } }),
     );
@@ -243,11 +247,11 @@ describe('the changing matrix', () => {
     ['wiped-follower', { kind: 'followers', count: 1 }],
     ['wiped-leader', { kind: 'leader' }],
     ['two-of-five-wiped', { kind: 'ids', ids: ['n2'] }],
-  ])('%s empties the disk it is named for', (name, on) => {
+  ])('%s wipes the disk of the replica that its name suggests', (name, on) => {
     expect(changes(name)).toContainEqual({ kind: 'wipe', on });
   });
 
-  it('lets a follower fall behind the log, and gives it a bad link and other leaders when it is back', () => {
+  it('snapshot-catch-up isolates a follower until it needs a snapshot, then degrades its link and disrupts the leader three times', () => {
     const { timeline, cluster, workload } = shipped('snapshot-catch-up');
     const [away, link] = timeline;
     expect(away?.fault).toMatchObject({ kind: 'partition', on: { kind: 'ids', ids: ['n3'] } });
@@ -258,7 +262,7 @@ describe('the changing matrix', () => {
     expect(during.filter(({ fault }) => 'on' in fault && fault.on.kind === 'leader')).toHaveLength(3);
   });
 
-  it('compacts for an hour, with bounds far below what an hour brings', () => {
+  it('compaction-hour runs for an hour, with a log bound far below the number of entries written', () => {
     const { durationMs, workload, expect: bounds } = shipped('compaction-hour');
     expect(durationMs).toBe(3_600_000);
     const entries = (durationMs / 1000) * workload.operationsPerSecond;
@@ -267,11 +271,11 @@ describe('the changing matrix', () => {
   });
 });
 
-it('any-replica takes writes everywhere, on bad links, and takes leaders and those who ask them away', () => {
+it('any-replica writes to every replica over lossy links, and injects faults into leaders and followers', () => {
   const { cluster, network, workload, timeline } = shipped('any-replica');
   expect(workload.writesAt).toBe('each');
   expect(Math.min(network.lossPerMille, network.duplicatePerMille)).toBeGreaterThan(0);
-  // So that somebody is left to hand commands on while one is away.
+  // Followers must remain to forward commands while one replica is down.
   expect(cluster.replicas).toBeGreaterThan(3);
   const struck = timeline.flatMap(({ fault }) => ('on' in fault ? [`${fault.kind} ${fault.on.kind}`] : []));
   for (const fault of ['partition leader', 'pause leader', 'crash leader', 'crash followers']) {
@@ -280,11 +284,11 @@ it('any-replica takes writes everywhere, on bad links, and takes leaders and tho
 });
 
 describe('sessions', () => {
-  it('exactly-once loses answers and leaders, and cuts a follower off until it needs a snapshot', () => {
+  it('exactly-once loses responses and leaders, and isolates a follower until it needs a snapshot', () => {
     const { cluster, workload, timeline } = shipped('exactly-once');
     expect(workload.sessions).toBe(true);
     expect(workload.lostAnswersPerMille).toBeGreaterThan(0);
-    // So that the clients do retry while nobody leads.
+    // The client timeout must be short enough that clients retry while there is no leader.
     expect(workload.timeoutMs).toBeLessThan(cluster.electionTimeout.fromMs);
     const [away] = timeline;
     expect(away?.fault).toMatchObject({ kind: 'partition', on: { kind: 'ids', ids: ['n3'] } });
@@ -292,7 +296,7 @@ describe('sessions', () => {
     const writesPerSecond = (workload.operationsPerSecond * (write + cas)) / (read + write + cas);
     const missed = ((away?.forMs ?? 0) / 1000) * writesPerSecond;
     expect(missed).toBeGreaterThan(2 * (cluster.snapshots.entries + cluster.snapshots.keepEntries));
-    // Each of the others is gone for a while afterwards, so that nothing is decided without it.
+    // Each of the other replicas crashes later, so that every quorum then needs n3.
     const crashed = timeline.flatMap(({ fault }) =>
       fault.kind === 'crash' && fault.on.kind === 'ids' ? fault.on.ids : [],
     );
@@ -300,10 +304,10 @@ describe('sessions', () => {
   });
 });
 
-it('outside-clients leaves clients that are no members with nobody whom they knew, and cuts some of them off', () => {
+it('outside-clients replaces every member that its external clients first knew, and partitions some clients', () => {
   const { cluster, workload, timeline } = shipped('outside-clients');
   expect(workload.outside).toBe('all');
-  // One beside each machine at least, so that a partition has clients on both sides.
+  // There must be a client next to each machine, so that a partition has clients on both sides.
   expect(workload.clients).toBeGreaterThanOrEqual(cluster.replicas + cluster.spares);
   const replaced = timeline.flatMap(({ fault }) => (fault.kind === 'membership' ? fault.replace : []));
   expect(replaced.map(({ id }) => id)).toEqual(idsUpTo(cluster.replicas));
@@ -312,11 +316,11 @@ it('outside-clients leaves clients that are no members with nobody whom they kne
   expect(timeline.some(({ fault }) => fault.kind === 'crash' && fault.moves)).toBe(true);
 });
 
-describe('several groups', () => {
+describe('the multi-group scenarios', () => {
   const struck = (name: string): string[] =>
     shipped(name).timeline.map(({ fault }) => (fault.kind === 'disk' ? fault.how : fault.kind));
 
-  it('several-groups takes each process and the majority away, with some groups busy and some at rest', () => {
+  it('several-groups runs more than two groups, targets each process, and uses crash, partition, pause and close faults', () => {
     const { cluster, timeline } = shipped('several-groups');
     expect(cluster.groups).toBeGreaterThan(2);
     const named = timeline.flatMap(({ fault }) =>
@@ -328,7 +332,7 @@ describe('several groups', () => {
     );
   });
 
-  it('shared-disk does to the one disk of all groups whatever befalls disks', () => {
+  it('shared-disk injects every kind of disk fault into a disk shared by several groups', () => {
     expect(shipped('shared-disk').cluster.groups).toBeGreaterThan(2);
     expect(new Set(struck('shared-disk'))).toEqual(
       new Set(['fails', 'hangs', 'slows', 'fills', 'rots', 'crash']),

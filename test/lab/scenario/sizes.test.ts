@@ -11,7 +11,10 @@ it.each([
   expect(new RegExp(sizePattern).test(text.trim())).toBe(true);
 });
 
-it.each(['', '4096', '1.5MiB', '1 MiB', '1MB', '1kib', '-1B', '9999999999B'])('%j is no size', (text) => {
-  expect(parseSize(text)).toEqual({ ok: false, expected: sizeExpected });
-  expect(new RegExp(sizePattern).test(text)).toBe(false);
-});
+it.each(['', '4096', '1.5MiB', '1 MiB', '1MB', '1kib', '-1B', '9999999999B'])(
+  '%j is not a valid size',
+  (text) => {
+    expect(parseSize(text)).toEqual({ ok: false, expected: sizeExpected });
+    expect(new RegExp(sizePattern).test(text)).toBe(false);
+  },
+);
