@@ -4,13 +4,16 @@ import type { RunResult } from './run-result.ts';
 import type { Style } from './style.ts';
 import { formatVerdict, operationsLine, row, titleOf } from './terminal.ts';
 
-/** More seeds than this are not listed one by one. */
+/** The maximum number of seeds that are listed individually. */
 const SEEDS_LISTED_MAX = 10;
 
 /**
- * The verdict on one scenario over several seeds, with the first violation in full, or else the first undecided run. Ends with a
- * newline. The results are of one scenario, in the order they ran; none gives an empty text. `tookMs` is the time by the clock, which is
- * less than theirs together where several ran at once.
+ * Formats the verdict for one scenario over several seeds, followed by the details of the first violation or,
+ * if there is none, the first undecided run. The text ends with a newline, or is empty if there are no
+ * results.
+ *
+ * @param results - The results of one scenario, in the order of their runs.
+ * @param tookMs - The elapsed wall time. It is less than the sum over the runs if they ran in parallel.
  */
 export function formatAggregate(
   results: readonly RunResult[],
@@ -24,22 +27,22 @@ export function formatAggregate(
   const worst = violated[0] ?? undecided[0];
   return [
     `${titleOf(results, style)}  ${style.strong(first.scenario)}  ${seedsLine(results)}`,
-    ...row('held', [heldLine(results)], style),
+    ...row('passed', [heldLine(results)], style),
     ...(violated.length === 0 ? [] : row('violated with', [seedList(violated)], style)),
     ...(undecided.length === 0 ? [] : row('undecided with', [seedList(undecided)], style)),
-    ...row('faults', [`${rangeOf(results, (result) => result.injections.length)} a run`], style),
-    ...row('leaderships', [`${rangeOf(results, (result) => result.leaders.length)} a run`], style),
+    ...row('faults', [`${rangeOf(results, (result) => result.injections.length)} per run`], style),
+    ...row('leaders elected', [`${rangeOf(results, (result) => result.leaders.length)} per run`], style),
     ...row('operations', [operationsLine(sumOperations(results))], style),
     ...row('longest unavailable', [unavailableLine(results)], style),
     ...row('ran', [ranLine(results, tookMs)], style),
-    ...row('not expressed', [...new Set(results.flatMap(({ notExpressed = [] }) => notExpressed))], style),
+    ...row('not supported', [...new Set(results.flatMap(({ notExpressed = [] }) => notExpressed))], style),
     ...row(
-      'kept in',
+      'files kept in',
       results.flatMap(({ kept }) => kept ?? []),
       style,
     ),
     ...row(
-      first.world === undefined ? 'replay the longest' : 'the longest again',
+      first.world === undefined ? 'replay worst outage' : 'rerun worst outage',
       [againCommand(longestUnavailable(results, first))],
       style,
     ),
@@ -84,7 +87,8 @@ function ranLine(results: readonly RunResult[], tookMs: number): string {
   if (results.some(({ world }) => world !== undefined)) {
     return `${formatCount(Math.round(virtualMs / 1000))} s of real time`;
   }
-  const speed = tookMs > 0 ? `, ${formatCount(Math.round(virtualMs / tookMs))} times faster than time` : '';
+  const speed =
+    tookMs > 0 ? `, ${formatCount(Math.round(virtualMs / tookMs))} times faster than real time` : '';
   return `${formatCount(Math.round(virtualMs / 1000))} s of virtual time in ${formatWall(tookMs)}${speed}`;
 }
 

@@ -2,7 +2,7 @@ import type { Observation } from '../../src/node/observing/observation.ts';
 import { describeEffect, describeEvent, describeMessage } from '../../src/raft/describe.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 
-/** One line for a step of a cluster, in the core's own words. */
+/** Describes one observed event as a line of a trace, starting with the replica's id. */
 export function describeObservation(seen: WorldObservation): string {
   return `${seen.replica} ${describeWorld(seen)}`;
 }
@@ -10,13 +10,13 @@ export function describeObservation(seen: WorldObservation): string {
 function describeWorld(seen: WorldObservation): string {
   switch (seen.kind) {
     case 'crashed':
-      return seen.power ? 'loses its power' : 'is killed';
+      return seen.power ? 'loses power' : 'is killed';
     case 'rotted':
-      return `has ${seen.places} ${seen.places === 1 ? 'place' : 'places'} of its ${seen.what} rot`;
+      return `has its ${seen.what} corrupted in ${seen.places} ${seen.places === 1 ? 'place' : 'places'}`;
     case 'wiped':
-      return 'has its disk emptied';
+      return 'has its disk wiped';
     case 'rolled-back':
-      return 'has its disk set back to an earlier moment';
+      return 'has its disk rolled back to an earlier state';
     case 'replica':
       return describe(seen.observation);
   }
@@ -27,7 +27,7 @@ function describe(observation: Observation): string {
     case 'opened': {
       const { identity, recovered, appliedIndex } = observation;
       const { hardState, lastIndex, floor } = recovered;
-      const vote = hardState.votedFor === null ? 'nobody' : hardState.votedFor.id;
+      const vote = hardState.votedFor === null ? 'none' : hardState.votedFor.id;
       const log = floor.index === 0 ? `log to ${lastIndex}` : `log after ${floor.index} to ${lastIndex}`;
       const damaged = recovered.damage === null ? '' : `; damaged: ${recovered.damage.report}`;
       return `opens boot ${identity.boot}: term ${hardState.term}, voted for ${vote}, ${log}, applied ${appliedIndex}${damaged}`;

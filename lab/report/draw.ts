@@ -9,21 +9,28 @@ import type { StepBlock } from './recorded-steps.ts';
 import { replayCommand } from './replay.ts';
 import type { RunResult } from './run-result.ts';
 
-/** All blocks of steps together: with them a page can still be sent by mail. */
+/**
+ * The maximum total size of the step blocks in a page, which keeps the page small enough to send by email.
+ */
 const STEPS_BYTES_MAX = 12_000_000;
-/** More points of one line than that would not be seen. */
+/** The maximum number of points per line in the index chart. More would not be visible. */
 const INDEXES_MAX = 5_000;
-/** Faults that are over by themselves; any other without an end was still there when the run ended. */
+/**
+ * Matches the descriptions of faults that end by themselves. Any other fault that was not healed lasted until
+ * the end of the run.
+ */
 const MOMENTARY = /^(membership|hand-over):|( fails| rot| throws( \d+ times)?)$/;
-/** Faults that keep processes from running, by the first word of what is told of them. */
+/**
+ * The kinds of fault that stop a process from running, as named by the first word of a fault's description.
+ */
 const PAUSES = ['pause', 'suspend'];
 
-/** What a page needs to draw a run, and what it needs only where somebody looks closer. */
+/** The data embedded in an HTML report: the timeline, and the details that are decoded only on demand. */
 export interface DrawnParts {
   readonly drawing: Drawing;
-  /** What each client did, in the order of their calls. */
+  /** A description of each client operation, in call order. */
   readonly deeds: PackedLines;
-  /** All steps; null: left out. */
+  /** The recorded steps, in blocks. A block is null if it was omitted to limit the size of the page. */
   readonly blocks: readonly (StepBlock | null)[];
 }
 
@@ -73,7 +80,10 @@ export function drawRun(
   return { drawing, deeds, blocks: blocks.map((block) => (kept.has(block) ? block : null)) };
 }
 
-/** As many as fit: first those in which something happened, as they are looked at. */
+/**
+ * Selects the step blocks that fit in `bytesMax`. Blocks that contain one of the given moments come first,
+ * because readers are most likely to open them.
+ */
 function keptOf(
   blocks: readonly StepBlock[],
   moments: readonly number[],

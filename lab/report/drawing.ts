@@ -3,18 +3,20 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Index, Term } from '../../src/raft/log/entry.ts';
 import type { PackedLines } from './packed-lines.ts';
 
-/** What a page holds of one run, as JSON: written by Node.js, read by the page's own script. */
+/** The timeline of one run in an HTML report. Node.js embeds it as JSON, and the page's script renders it. */
 export interface Drawing {
   readonly endMs: number;
   readonly lanes: readonly Lane[];
   readonly faults: readonly DrawnFault[];
   readonly operations: DrawnOperations;
-  /** The longest time in which clients waited and nothing was acknowledged. */
+  /** The longest period in which clients were waiting and no operation was acknowledged. */
   readonly outage: { readonly fromMs: number; readonly toMs: number } | null;
   readonly violation: DrawnViolation | null;
-  /** Stretches of time, one after the other, each with its own block of steps. */
+  /**
+   * The consecutive time ranges of the step blocks. `isKept` is false if a block was omitted from the page.
+   */
   readonly blocks: readonly { readonly fromMs: number; readonly toMs: number; readonly isKept: boolean }[];
-  /** Prints the steps that are not kept. null: that run never comes again. */
+  /** The command that prints the steps omitted from the page, or null if the run cannot be replayed. */
   readonly replay: string | null;
 }
 
@@ -22,11 +24,11 @@ export interface Lane {
   readonly replica: NodeId;
   readonly stretches: readonly Stretch[];
   readonly troubles: readonly Trouble[];
-  /** How far it knew the log to be committed, and how far it had applied it, by time. */
+  /** The replica's commit index and applied index over time. */
   readonly indexes: readonly { readonly atMs: number; readonly commit: Index; readonly applied: Index }[];
 }
 
-/** What a replica was for a while. The next one begins, or the run ends, at `toMs`. */
+/** A period in which a replica had one role and term. At `toMs` the next period begins or the run ends. */
 export interface Stretch {
   readonly fromMs: number;
   readonly toMs: number;
@@ -44,19 +46,19 @@ export interface Trouble {
 
 export interface DrawnFault {
   readonly fromMs: number;
-  /** The same as `fromMs` for one that was over at once. */
+  /** The end of the fault. Equal to `fromMs` for an instantaneous fault. */
   readonly toMs: number;
   readonly what: string;
   readonly on: readonly NodeId[];
 }
 
-/** In columns: there are many. In the order of their calls. */
+/** The client operations in call order, stored as columns because there are many. */
 export interface DrawnOperations {
-  /** Microseconds since the call before; the first counts from the beginning of the run. */
+  /** Microseconds since the previous call, or since the start of the run for the first call. */
   readonly after: readonly number[];
-  /** Microseconds until the outcome, or until the end of the run. */
+  /** Microseconds from the call until its outcome, or until the end of the run. */
   readonly took: readonly number[];
-  /** A letter for each: `o`k, `f`ailed, `u`nknown. */
+  /** One letter per operation: `o` for ok, `f` for failed, `u` for unknown. */
   readonly outcomes: string;
 }
 
@@ -65,16 +67,19 @@ export interface DrawnViolation {
   readonly atMs: number;
   readonly sentence: string;
   readonly checker: string;
-  /** Operations that no order explains; empty for any other violation. */
+  /** The operations that cannot be linearized. Empty for other kinds of violation. */
   readonly unorderable: readonly DrawnOperation[];
-  /** What the logs held, around the entry that the violation is about. */
+  /** An excerpt of each replica's log around the entry that the violation concerns. */
   readonly logs: readonly DrawnLog[];
 }
 
 export interface DrawnOperation {
   readonly client: number;
   readonly fromMs: number;
-  /** null: it was never answered, and may have taken effect at any time. */
+  /**
+   * When the operation was acknowledged. Null if it never was, in which case it may have taken effect at any
+   * time.
+   */
   readonly toMs: number | null;
   readonly what: string;
 }
@@ -89,17 +94,20 @@ export interface DrawnLog {
 
 export interface DrawnEntry {
   readonly index: Index;
-  /** null: the log has no such entry, or its snapshot holds it. */
+  /** The term of the entry, or null if the log does not reach this index or has compacted it. */
   readonly term: Term | null;
   readonly what: string;
 }
 
 export interface PackedSteps {
-  /** Of each replica that has any, its state at the beginning. */
+  /** The state of each replica at the start of the block, if one is known. */
   readonly states: Readonly<Record<NodeId, string>>;
-  /** Microseconds since the step before; the first counts from the beginning of the run. */
+  /** Microseconds since the previous step, or since the start of the run for the first step. */
   readonly after: readonly number[];
-  /** Microseconds from sending to arriving, or from writing to durable. 0: it has no length; -1: it never came to that. */
+  /**
+   * Microseconds until a message arrived or a write became durable. -1 means that it never did, and 0 marks a
+   * step with no duration.
+   */
   readonly took: readonly number[];
   readonly lines: PackedLines;
 }

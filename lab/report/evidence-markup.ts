@@ -2,7 +2,10 @@ import type { DrawnEntry, DrawnLog, DrawnOperation, DrawnViolation } from './dra
 import { element, escaped } from './markup.ts';
 import { formatMoment } from './quantities.ts';
 
-/** Operations below each other, as long as they took; or logs, entry by entry, with those marked that differ. */
+/**
+ * Renders the evidence for a violation as HTML: the non-linearizable operations as time bars, or a table of
+ * log entries with the differences marked.
+ */
 export function evidenceMarkup({ unorderable, logs }: DrawnViolation): string {
   return (
     (unorderable.length === 0 ? '' : operationsOf(unorderable)) + (logs.length === 0 ? '' : logsOf(logs))
@@ -13,10 +16,10 @@ function operationsOf(operations: readonly DrawnOperation[]): string {
   const ends = operations.flatMap(({ fromMs, toMs }) => [fromMs, toMs ?? fromMs]);
   const first = ends.reduce((a, b) => Math.min(a, b));
   const width = Math.max(0.001, ends.reduce((a, b) => Math.max(a, b)) - first);
-  // Less than the whole: the shortest bar has to be seen at the end too.
+  // Use slightly less than the full width, so that a short bar at the very end is still visible.
   const share = (ms: number): string => `${((99.5 * ms) / width).toFixed(2)}%`;
   const rows = operations.map(({ client, fromMs, toMs, what }) => {
-    const until = toMs === null ? 'never answered' : formatMoment(toMs);
+    const until = toMs === null ? 'no response' : formatMoment(toMs);
     const bar = element('span', {
       class: toMs === null ? 'bar open' : 'bar',
       style: `left:${share(fromMs - first)};width:${share((toMs ?? first + width) - fromMs)}`,
@@ -33,7 +36,7 @@ function operationsOf(operations: readonly DrawnOperation[]): string {
   return element(
     'figure',
     { class: 'operations' },
-    '<figcaption>No order of these explains all answers, though each may have happened at any moment of its bar</figcaption>',
+    '<figcaption>These operations are not linearizable: no order explains all responses, even though each may have taken effect at any time within its bar</figcaption>',
     element('ol', {}, ...rows),
   );
 }
@@ -62,13 +65,16 @@ function logsOf(logs: readonly DrawnLog[]): string {
   return element(
     'table',
     { class: 'logs' },
-    '<caption>The logs around that entry, as each replica had it last; ≠ marks what differs</caption>',
+    '<caption>The last known log of each replica around that entry; ≠ marks differences</caption>',
     element('tr', {}, '<th scope="col">entry</th>', ...heads),
     ...rows,
   );
 }
 
-/** Where a log has no entry, or one whose content is not known here, nothing disagrees. */
+/**
+ * Whether two logs conflict at an index. A missing entry, or content that was not recorded, does not count as
+ * a conflict.
+ */
 function disagree(one: DrawnEntry, other: DrawnEntry | undefined): boolean {
   if (other === undefined || one.term === null || other.term === null) return false;
   return one.term !== other.term || (one.what !== '' && other.what !== '' && one.what !== other.what);

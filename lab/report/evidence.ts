@@ -12,10 +12,13 @@ import { hadNoTime } from './had-no-time.ts';
 import type { RunPicture } from './picture.ts';
 import type { RunResult } from './run-result.ts';
 
-/** Entries that are shown on each side of the one in question. */
+/** The number of log entries shown on each side of the entry that a violation concerns. */
 const AROUND = 3;
 
-/** What shows the violation: operations that have no order, or what each log held at the entry that is told of. */
+/**
+ * Collects the evidence for a run's violation: the non-linearizable operations, or each replica's log around
+ * the entry named in the violation's message.
+ */
 export function evidenceOf(run: RunResult, picture: RunPicture): DrawnViolation | null {
   const { violation } = run;
   if (violation === null) return null;
@@ -63,7 +66,7 @@ function describeEntry(entry: Entry): string {
     const command = msgpackCodec<KvCommand>().decode(entry.payload);
     if (command.kind === 'write' || command.kind === 'cas') return `${command.key} = ${command.value}`;
   } catch {
-    // Bytes that changed on a disk, or another codec's: they are told apart all the same.
+    // The payload is corrupted or uses another codec. The digest below still distinguishes such entries.
   }
   return `bytes ${entryDigest(entry).toString(36).slice(0, 6)}`;
 }

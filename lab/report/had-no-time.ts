@@ -1,6 +1,9 @@
 import type { RunResult } from './run-result.ts';
 
-/** The machine let the processes of a run wait, so a bound of time says nothing. All else held. */
+/**
+ * Whether a run on real processes was starved of CPU time, so that a missed time bound proves nothing. All
+ * other checks of such a run passed.
+ */
 export function hadNoTime({ world, violation }: RunResult): boolean {
   return world === 'processes' && violation?.withheld === true;
 }

@@ -1,11 +1,11 @@
 import type { RunResult } from './run-result.ts';
 
-/** The format of the file; grows when a reader of the old one would misread the new one. */
+/** The version of the JSON format. Increment it when a reader of the old format would misread the new one. */
 const FORMAT_VERSION = 1;
 
 /**
- * Results for other programs: `{ version, results }`. Wall time is left out, so that two runs of one seed
- * give the same bytes on any machine.
+ * Formats results as JSON: `{ version, results }`. Wall time is omitted, so that two runs with the same seed
+ * give identical bytes on any machine.
  */
 export function formatResultsJson(results: readonly RunResult[]): string {
   const timeless = results.map(({ wallMs: _, ...result }) => result);

@@ -1,7 +1,7 @@
 import { againCommand } from './replay.ts';
 import type { RunResult } from './run-result.ts';
 
-/** Results as CI servers read them: a suite for each scenario, a case for each seed. */
+/** Formats results as JUnit XML for CI servers, with a test suite per scenario and a test case per seed. */
 export function formatResultsJunit(results: readonly RunResult[]): string {
   const suites = new Map<string, RunResult[]>();
   for (const run of results) suites.set(run.file, [...(suites.get(run.file) ?? []), run]);
@@ -27,7 +27,7 @@ function caseOf(run: RunResult): string[] {
   const { violation, trace, seed, scenario } = run;
   const head = `    <testcase classname="${escaped(scenario)}" name="seed ${seed}" time="${secondsOf([run])}"`;
   if (violation === null) return [`${head}/>`];
-  const account = [violation.sentence, ...trace, `To see it again: ${againCommand(run)}`].join('\n');
+  const account = [violation.sentence, ...trace, `To reproduce: ${againCommand(run)}`].join('\n');
   return [
     `${head}>`,
     `      <failure type="${escaped(violation.checker)}" message="${escaped(violation.sentence)}">${escaped(account)}</failure>`,
@@ -47,7 +47,7 @@ const names: Readonly<Record<string, string>> = {
   '\n': '&#10;',
 };
 
-/** What XML has no way to say is left out. */
+/** Escapes text for XML, and drops the characters that XML cannot represent. */
 function escaped(text: string): string {
   return text
     .replace(/(?![\t\n\r])[\p{Cc}\p{Cs}\p{Noncharacter_Code_Point}]/gu, '')

@@ -1,17 +1,23 @@
 /**
- * Many lines that are alike but for their numbers, as numbers that barely change: a log of a million steps takes a sixth
- * of what its compressed text would.
+ * A compact encoding of many lines that differ mostly in their numbers: shared text patterns plus
+ * delta-encoded numbers. A trace of a million steps takes a sixth of the size of its compressed text.
  */
 export interface PackedLines {
-  /** What stands around the numbers; a line has one piece more than it has numbers. */
+  /**
+   * The distinct patterns, each as the pieces of text around its numbers. A pattern has one more piece than
+   * it has numbers.
+   */
   readonly patterns: readonly (readonly string[])[];
-  /** Of each line, its pattern. */
+  /** The index of each line's pattern. */
   readonly order: readonly number[];
-  /** Of each pattern, for each of its numbers: by how much it grew from line to line. */
+  /** For each pattern and each number in it, the differences between consecutive lines with that pattern. */
   readonly growth: readonly (readonly (readonly number[])[])[];
 }
 
-/** The 1 of `n1` is part of a name; that of `2x1` is a count. What is longer is no count. */
+/**
+ * Matches the numbers to extract. The 1 in `n1` is part of a name, whereas the 1 in `2x1` is a count. Numbers
+ * of more than 15 digits stay in the text.
+ */
 const NUMBER = /(?<![\da-wyz])\d{1,15}(?!\d)/gi;
 
 export function packLines(lines: Iterable<string>): PackedLines {
@@ -66,7 +72,7 @@ function taken(line: string): { pieces: string[]; numbers: number[] } {
   for (const { 0: digits, index } of line.matchAll(NUMBER)) {
     const number = Number(digits);
     const written = String(number);
-    // Zeros before it stay in the text around it: 1.007 is 1 and 7.
+    // Leading zeros stay in the surrounding text, so 1.007 gives the numbers 1 and 7.
     const begin = index + digits.length - written.length;
     pieces.push(line.slice(end, begin));
     numbers.push(number);

@@ -1,4 +1,7 @@
-/** Meanings have a shape or a pattern beside their colour: blue and orange are told apart by nearly everybody. */
+/**
+ * The CSS of the HTML report. For colour-blind readers it uses blue and orange, and a shape or pattern in
+ * addition to each colour.
+ */
 export const pageStyle = `
 :root { color-scheme: light dark; --back: #fff; --text: #1b1b1b; --faint: #5f5f5f; --field: #f3f4f6; --line: #dcdee2; --leader: #0b5fa5;
   --on-leader: #fff; --follower: #d3e3f0; --fault: #b3570b; --fault-back: #f7e3d2; --bad: #b00020; --label: #ffffffc0; }

@@ -19,8 +19,11 @@ export interface DrawnRun {
 }
 
 /**
- * Results as a page that needs nothing else: a table of the runs where there are several, and one of them over time.
- * @param drawn - null: the runs were interrupted before one was drawn.
+ * Renders results as a self-contained HTML page: a table of the runs if there are several, and the timeline
+ * of one run.
+ *
+ * @param recorded - The run to show on the timeline, or null if the command was interrupted before one was
+ *   recorded.
  */
 export function formatPage(results: readonly RunResult[], drawn: DrawnRun | null): string {
   const title =
@@ -43,19 +46,19 @@ function runOf({ result, picture }: DrawnRun): string {
   return `<main>
 <h1>${escaped(`${result.scenario}, seed ${result.seed}`)} ${badge(result)}</h1>
 ${violationOf(result, drawing)}
-<p>Operations: ${escaped(operationsLine(result.operations))}. The longest time without an answer was ${formatMoment(result.longestUnavailableMs)}. Again: <code>${escaped(again)}</code></p>
+<p>Operations: ${escaped(operationsLine(result.operations))}. The longest unavailability was ${formatMoment(result.longestUnavailableMs)}. To reproduce: <code>${escaped(again)}</code></p>
 ${momentsOf(result, drawing)}
-<section id="run" tabindex="0" aria-label="The run over time. Arrow keys move, plus and minus zoom, comma and full stop go from step to step.">
+<section id="run" tabindex="0" aria-label="Timeline of the run. Arrow keys pan, plus and minus zoom, and comma and full stop go to the previous and next step.">
 <p class="tools">${buttons}</p>
 <canvas role="img" aria-describedby="seen"></canvas>
 <p class="key">${key}</p>
 <p id="seen" role="status"></p>
 </section>
-<section id="moment" aria-live="polite"><p>Click on the picture, or press <kbd>.</kbd>, to see what each replica knew at that moment, and what changed. Look closer to see messages.</p></section>
+<section id="moment" aria-live="polite"><p>Click on the timeline, or press <kbd>.</kbd>, to see each replica's state at that moment and what changed. Zoom in to see messages.</p></section>
 ${stepsOf(result)}
 </main>
-${held('drawing', deflateSync(JSON.stringify(drawing)))}
-${held('deeds', deflateSync(JSON.stringify(deeds)))}
+${held('timeline', deflateSync(JSON.stringify(drawing)))}
+${held('operations', deflateSync(JSON.stringify(deeds)))}
 ${blocks.map((block, at) => (block === null ? '' : held(`steps-${at}`, block.bytes))).join('\n')}
 <script type="module">${viewerScript()}</script>`;
 }
@@ -63,11 +66,11 @@ ${blocks.map((block, at) => (block === null ? '' : held(`steps-${at}`, block.byt
 const buttons = [
   ['earlier', '←', 'earlier'],
   ['later', '→', 'later'],
-  ['closer', '+', 'closer'],
-  ['wider', '−', 'wider'],
-  ['all', 'All', 'the whole run'],
-  ['step back', '◂ step', 'the step before'],
-  ['step', 'step ▸', 'the next step'],
+  ['zoom in', '+', 'zoom in'],
+  ['zoom out', '−', 'zoom out'],
+  ['all', 'All', 'show the whole run'],
+  ['step back', '◂ step', 'previous step'],
+  ['step', 'step ▸', 'next step'],
 ]
   .map(([deed, sign = '', told]) =>
     element('button', { type: 'button', 'data-do': deed, 'aria-label': told, title: told }, sign),
@@ -75,25 +78,25 @@ const buttons = [
   .join(' ');
 
 const key = [
-  ['leader', 'leads'],
-  ['follower', 'follows'],
-  ['campaigns', 'asks for votes'],
+  ['leader', 'leader'],
+  ['follower', 'follower'],
+  ['campaigns', 'requesting votes'],
   ['down', 'down'],
   ['ok', '■ acknowledged'],
   ['failed', '▲ failed'],
-  ['unknown', '✕ of unknown outcome'],
+  ['unknown', '✕ unknown outcome'],
 ]
   .map(([kind, told = '']) => element('span', { class: kind }, told))
   .join(' ');
 
-/** What the script of the page reads when it needs it. */
+/** Embeds binary data in the page as base64, for the page's script to decode on demand. */
 function held(id: string, bytes: Uint8Array): string {
   return element('script', { type: 'text/plain', id }, Buffer.from(bytes).toString('base64'));
 }
 
 function badge(run: RunResult): string {
   const { violation } = run;
-  if (violation === null) return element('span', { class: 'badge good' }, 'held');
+  if (violation === null) return element('span', { class: 'badge good' }, 'passed');
   return element(
     'span',
     { class: 'badge bad' },
@@ -108,18 +111,18 @@ function violationOf({ violation }: RunResult, drawing: Drawing): string {
   return element('section', { class: 'violation' }, told, evidenceMarkup(drawing.violation));
 }
 
-const WORDS = { violation: 'the violation', undecided: 'what may be a violation' } as const;
+const WORDS = { violation: 'the violation', undecided: 'the possible violation' } as const;
 
-/** All that the picture shows of the run as a whole, in words; each goes there. */
+/** Renders the main events of the run as a list of buttons, each of which moves the timeline to its event. */
 function momentsOf({ leaders }: RunResult, { faults, outage, violation }: Drawing): string {
   const moments = [
     ...faults.map(({ fromMs, toMs, what }) => ({ fromMs, toMs, what })),
     ...leaders.map(({ atMs, replica, term }) => ({
       fromMs: atMs,
       toMs: atMs,
-      what: `${replica} leads term ${term}`,
+      what: `${replica} elected in term ${term}`,
     })),
-    ...(outage === null ? [] : [{ ...outage, what: 'the longest time without an answer' }]),
+    ...(outage === null ? [] : [{ ...outage, what: 'the longest unavailability' }]),
     ...(violation === null
       ? []
       : [{ fromMs: violation.atMs, toMs: violation.atMs, what: WORDS[violation.verdict] }]),
@@ -129,7 +132,7 @@ function momentsOf({ leaders }: RunResult, { faults, outage, violation }: Drawin
     const place = { type: 'button', 'data-from': fromMs, 'data-to': toMs };
     return element('li', {}, element('button', place, escaped(`${formatMoment(fromMs)}${until}  ${what}`)));
   });
-  return element('nav', { 'aria-label': 'What happened' }, element('ol', {}, ...items));
+  return element('nav', { 'aria-label': 'Events' }, element('ol', {}, ...items));
 }
 
 function stepsOf({ trace }: RunResult): string {
@@ -149,11 +152,11 @@ const heads = [
   'faults',
   'leaders',
   'acknowledged',
-  'longest without an answer',
-  'again',
+  'longest unavailable',
+  'command',
 ];
 
-/** Those that broke something stand first. */
+/** Renders the table of all runs, with violated runs first. */
 function tableOf(results: readonly RunResult[], drawn: RunResult | null): string {
   const rank = ({ verdict }: RunResult): number => verdicts.indexOf(verdict);
   const rows = [...results]
@@ -168,7 +171,7 @@ function tableOf(results: readonly RunResult[], drawn: RunResult | null): string
         String(run.leaders.length),
         formatCount(run.operations.acknowledged),
         formatMoment(run.longestUnavailableMs),
-        isDrawn ? 'drawn below' : element('code', {}, escaped(againCommand(run))),
+        isDrawn ? 'shown below' : element('code', {}, escaped(againCommand(run))),
       ];
       return element('tr', {}, ...cells.map((cell) => element('td', {}, cell)));
     });

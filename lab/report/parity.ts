@@ -3,7 +3,7 @@ import { formatMoment } from './quantities.ts';
 import type { RunResult } from './run-result.ts';
 import type { Style } from './style.ts';
 
-/** One scenario, as each of the two worlds had it. */
+/** The results of one scenario in the simulator and on real processes. */
 export interface Pair {
   readonly simulated: RunResult;
   readonly processes: RunResult;
@@ -16,7 +16,10 @@ export function comparisonOf({ simulated, processes }: Pair): 'agreed' | 'differ
 
 const HEADINGS = ['', 'verdict', 'leaders', 'acknowledged', 'unavailable', 'median', 'p99'];
 
-/** Both worlds side by side, a line for each, and what was left out; ends with a newline. */
+/**
+ * Formats a comparison of the two results, with a line for each, and lists the settings that real processes
+ * do not support. Ends with a newline.
+ */
 export function formatPair(pair: Pair, style: Style): string {
   const { simulated, processes } = pair;
   const lines = [HEADINGS, lineOf('simulated', simulated), lineOf('processes', processes)];
@@ -28,9 +31,9 @@ export function formatPair(pair: Pair, style: Style): string {
     ...lines.map(
       (line) => `  ${line.map((cell, at) => (at === 0 ? cell.padEnd(10) : cell.padStart(13))).join('')}`,
     ),
-    ...(processes.notExpressed ?? []).map((what) => `  not expressed: ${what}`),
+    ...(processes.notExpressed ?? []).map((what) => `  not supported: ${what}`),
     ...broken.map((sentence) => `  ${style.bad(sentence)}`),
-    ...(processes.kept ? [`  kept in ${processes.kept}`] : []),
+    ...(processes.kept ? [`  files kept in ${processes.kept}`] : []),
     '',
   ].join('\n');
 }

@@ -17,25 +17,30 @@ interface GrowingLane {
   readonly indexes: { readonly atMs: number; readonly commit: number; readonly applied: number }[];
 }
 
-/** More points than that would not be seen. */
+/**
+ * The minimum interval between samples of the commit and applied indexes. More points would not be visible.
+ */
 const INDEXES_EVERY_MS = 50;
 
-/** Watches one run, to be drawn. */
+/** Records the observations of one run for the HTML report. */
 export class RunPicture {
   readonly steps: RecordedSteps;
-  /** The last state of each replica: live, so of a run that is over it is the one at its end. */
+  /**
+   * The latest state of each replica. These are the live state objects, so after the run they hold its final
+   * state.
+   */
   readonly states = new Map<NodeId, RaftState>();
   readonly #lanes = new Map<NodeId, GrowingLane>();
   readonly #seesAll: boolean;
   operations: readonly Operation[] = [];
 
-  /** @param seesAll - false on real processes, which tell only a part of their state. */
+  /** @param hasFullState - False on real processes, which report only part of their state. */
   constructor({ seesAll = true }: { readonly seesAll?: boolean } = {}) {
     this.#seesAll = seesAll;
     this.steps = new RecordedSteps(seesAll ? describeState : describeRole);
   }
 
-  /** In the order of their names, up to the end of the run. */
+  /** Returns the timeline lane of each replica, sorted by id, with open intervals ending at `endMs`. */
   lanesUntil(endMs: number): readonly Lane[] {
     for (const lane of this.#lanes.values()) {
       const last = lane.stretches.at(-1);
@@ -98,12 +103,15 @@ export class RunPicture {
   }
 }
 
-/** Of a storage that failed, whatever it was that its disk refused. */
+/** Whether a storage error, or any error in its chain of causes, means that the disk is full. */
 function lacksRoom(error: unknown): boolean {
   return isForWantOfSpace(error) || (error instanceof Error && lacksRoom(error.cause));
 }
 
-/** What is told as soon as it changes; of entries only the latest before such a change would be known. */
+/**
+ * Describes only the role and term, which real processes report on every change. Their log state would be out
+ * of date, since it is only reported along with such a change.
+ */
 function describeRole({ self, role, hardState }: RaftState): string {
   return `${self.id} ${role} term=${hardState.term}`;
 }

@@ -7,7 +7,10 @@ import type { PackedSteps } from './drawing.ts';
 import { packLines } from './packed-lines.ts';
 import { newsOf, partsOf, type StateParts } from './state-parts.ts';
 
-/** A part of all steps of a run, to be unpacked when somebody looks there. */
+/**
+ * The compressed steps of one time range of a run. The report page decodes a block only when the reader views
+ * that range.
+ */
 export interface StepBlock {
   readonly fromMs: number;
   readonly toMs: number;
@@ -28,15 +31,21 @@ interface OpenBlock {
 }
 
 const STEPS_IN_BLOCK = 20_000;
-/** A message may be on its way for as long as it takes to fill these. */
+/**
+ * The number of blocks kept uncompressed. A message's arrival can only be recorded while the block in which
+ * it was sent is still open.
+ */
 const OPEN_BLOCKS = 6;
 const NEVER = -1;
 
-/** Everything that happened in a run, in the words of `kontiki replay`. */
+/** Records every event of a run, described as `kontiki replay` prints it. */
 export class RecordedSteps {
   readonly #closed: StepBlock[] = [];
   readonly #open: OpenBlock[] = [];
-  /** Messages on their way, or lost, and writes that are not durable; by what they say, the oldest first. */
+  /**
+   * Messages that are in flight or lost, and writes that are not yet durable, keyed by description, oldest
+   * first.
+   */
   readonly #underWay = new Map<string, Step[]>();
   readonly #states = new Map<string, StateParts>();
   readonly #described = new Map<string, string>();
@@ -66,7 +75,7 @@ export class RecordedSteps {
       case 'received': {
         const { from, message } = observation.envelope;
         const words = describeMessage(message);
-        // One that came twice was sent once.
+        // A duplicated message has no matching send left, so record its arrival as a step of its own.
         if (!this.#end(atMs, `${from.id} -> ${replica} ${words}`))
           this.#add(atMs, `${replica} <- ${from.id} ${words}`);
         return;
@@ -86,7 +95,7 @@ export class RecordedSteps {
     }
   }
 
-  /** All of them, up to the end of the run. */
+  /** Closes the open blocks at `endMs`, and returns all blocks. */
   finish(endMs: number): readonly StepBlock[] {
     while (this.#open.length > 0) this.#close(endMs);
     return this.#closed;
@@ -122,11 +131,11 @@ export class RecordedSteps {
 
   #end(atMs: number, what: string): boolean {
     const begun = this.#underWay.get(what);
-    // The latest: of messages that say the same, earlier ones were lost.
+    // Match the latest of several identical messages, assuming that the earlier ones were lost.
     const step = begun?.pop();
     if (begun?.length === 0) this.#underWay.delete(what);
     if (step === undefined) return false;
-    // What takes no time is an arrow all the same.
+    // Use at least 1 µs, because a step with duration 0 is not rendered as an arrow.
     step.tookUs = Math.max(1, Math.round(atMs * 1000) - step.atUs);
     return true;
   }

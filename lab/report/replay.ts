@@ -1,14 +1,16 @@
-/** The exact command that runs one seed of a scenario again, to paste into a POSIX shell. */
+/** Returns the command that runs a scenario again with the same seed, quoted for a POSIX shell. */
 export function replayCommand(
   run: { readonly file: string; readonly seed: number },
   options: readonly string[] = [],
 ): string {
-  // A file named like an option would be read as one.
+  // A file name that starts with a dash would be parsed as an option.
   const file = run.file.startsWith('-') ? `./${run.file}` : run.file;
   return ['kontiki run', quote(file), '--seed', run.seed, ...options.map(quote)].join(' ');
 }
 
-/** The same of a run that is over, in the world that it was in. */
+/**
+ * Returns the command that repeats a finished run in the same environment: the simulator or real processes.
+ */
 export function againCommand(run: {
   readonly file: string;
   readonly seed: number;
@@ -17,7 +19,7 @@ export function againCommand(run: {
   return run.again ?? replayCommand(run);
 }
 
-/** One word for a POSIX shell. */
+/** Quotes an argument for a POSIX shell, if necessary. */
 export function quote(word: string): string {
   return /^[\w./@:+,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -2,10 +2,13 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { ResourceSample } from './run-result.ts';
 
 const ROWS = 12;
-/** Each replica tells of itself within this time. */
+/** The minimum time covered by a table row. Each replica reports at least one sample in this time. */
 const ROW_MS_MIN = 4_000;
 
-/** What processes took of the machine over time, a line for each part of the run; ends with a newline. */
+/**
+ * Formats a table of the processes' peak resource use, with a row for each period of the run. Ends with a
+ * newline.
+ */
 export function formatResources(samples: readonly ResourceSample[]): string {
   const replicas = [...new Set(samples.map(({ replica }) => replica))].sort();
   const rows = Math.min(ROWS, Math.floor(spanOf(samples).ms / ROW_MS_MIN));
@@ -29,7 +32,10 @@ export function formatResources(samples: readonly ResourceSample[]): string {
     .concat('\n');
 }
 
-/** A replica that takes ever more; null: none does. Its warm-up, a quarter of the run, does not count. */
+/**
+ * Detects a replica whose memory or open descriptors keep growing, by comparing the second and the last
+ * quarter of the run; the first quarter is warm-up. Returns a message, or null if there is no growth.
+ */
 export function findGrowth(samples: readonly ResourceSample[]): string | null {
   const [, before = [], , after = []] = partsOf(samples, 4);
   for (const replica of new Set(samples.map((sample) => sample.replica))) {
@@ -38,21 +44,21 @@ export function findGrowth(samples: readonly ResourceSample[]): string | null {
     );
     if (!then || !now || then.memoryBytes === 0) continue;
     if (now.memoryBytes > 1.3 * then.memoryBytes + MEMORY_SLACK_BYTES) {
-      return `${replica} took ${megabytes(then.memoryBytes)} MB of memory in the second quarter, and ${megabytes(now.memoryBytes)} MB in the last`;
+      return `${replica} used ${megabytes(then.memoryBytes)} MB of memory in the second quarter of the run, and ${megabytes(now.memoryBytes)} MB in the last`;
     }
     if (now.descriptors > then.descriptors + DESCRIPTOR_SLACK) {
-      return `${replica} had ${then.descriptors} descriptors open in the second quarter, and ${now.descriptors} in the last`;
+      return `${replica} had ${then.descriptors} descriptors open in the second quarter of the run, and ${now.descriptors} in the last`;
     }
   }
   return null;
 }
 
-/** What a collection of garbage that comes later or sooner makes. */
+/** The tolerance for differences in memory use that the timing of garbage collection causes. */
 const MEMORY_SLACK_BYTES = 20_000_000;
-/** Connections that are being replaced. */
+/** The tolerance for extra descriptors of connections that are being replaced. */
 const DESCRIPTOR_SLACK = 20;
 
-/** The most of each. */
+/** Returns the maximum of each resource over the samples. */
 function peakOf(samples: readonly ResourceSample[]): Omit<ResourceSample, 'atMs' | 'replica'> {
   const most = (of: (sample: ResourceSample) => number): number =>
     samples.reduce((highest, sample) => Math.max(highest, of(sample)), 0);
@@ -63,7 +69,7 @@ function peakOf(samples: readonly ResourceSample[]): Omit<ResourceSample, 'atMs'
   };
 }
 
-/** As many parts of equal time. */
+/** Splits the samples into `count` periods of equal length, and omits empty periods. */
 function partsOf(samples: readonly ResourceSample[], count: number): ResourceSample[][] {
   const { fromMs, ms } = spanOf(samples);
   const eachMs = ms / count;
@@ -73,7 +79,7 @@ function partsOf(samples: readonly ResourceSample[], count: number): ResourceSam
 }
 
 function spanOf(samples: readonly ResourceSample[]): { readonly fromMs: number; readonly ms: number } {
-  // One by one: a day has more samples than a call takes arguments.
+  // Use `reduce` instead of spreading: a day has more samples than a call can take arguments.
   const fromMs = samples.reduce((least, { atMs }) => Math.min(least, atMs), Number.POSITIVE_INFINITY);
   const toMs = samples.reduce((most, { atMs }) => Math.max(most, atMs), 0);
   return { fromMs, ms: toMs - fromMs + 1 };

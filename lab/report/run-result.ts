@@ -2,28 +2,38 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Violation } from '../checkers/checker.ts';
 import type { Latencies } from '../workload/latencies.ts';
 
-/** The outcome of one run of one scenario with one seed. JSON-able. */
+/** The result of running one scenario with one seed. It can be serialized as JSON. */
 export interface RunResult {
   readonly scenario: string;
   readonly file: string;
   readonly seed: number;
-  /** `undecided`: what was found may be the machine's, or cannot be told. */
+  /**
+   * The verdict. It is `undecided` if a checker could not decide, or if a busy machine may have caused the
+   * failure.
+   */
   readonly verdict: 'passed' | 'undecided' | 'violated';
-  /** Where it ran. Absent: in the simulated world. */
+  /** Set if the run used real processes, and absent for a simulated run. */
   readonly world?: 'processes';
-  /** What the scenario asks for and this world cannot do, each in a phrase. */
+  /**
+   * The features of the scenario that could not be reproduced on real processes, each described in a phrase.
+   */
   readonly notExpressed?: readonly string[];
-  /** The command that runs the same again. Absent: `kontiki run` with the file. */
+  /** The command that repeats the run. If absent, `kontiki run` with the file and seed repeats it. */
   readonly again?: string;
-  /** The folder where logs, history and disks of the run are; null: nothing was kept. */
+  /**
+   * The folder that holds the logs, history and data directories of the run, or null if they were not kept.
+   */
   readonly kept?: string | null;
-  /** Hex SHA-256 over every event of the run, in order; empty where no run is ever the same again. */
+  /**
+   * The SHA-256 of all events of the run in order, in hex. Empty on real processes, where runs are not
+   * deterministic.
+   */
   readonly digest: string;
   readonly events: number;
   readonly virtualMs: number;
   readonly wallMs: number;
   readonly injections: readonly Injection[];
-  /** Each leadership seen, in order. */
+  /** Every observed election of a leader, in order. */
   readonly leaders: readonly { readonly atMs: number; readonly replica: NodeId; readonly term: number }[];
   readonly operations: {
     readonly attempted: number;
@@ -39,11 +49,14 @@ export interface RunResult {
     readonly passed: boolean;
   }[];
   readonly violation: Violation | null;
-  /** What each replica's process took, now and then. Absent in the simulated world. */
+  /** Periodic samples of each replica process's resource use. Absent for a simulated run. */
   readonly resources?: readonly ResourceSample[];
-  /** What the scenario was there to show, in a sentence; null when it was there to hold. */
+  /**
+   * A sentence describing the anomaly that the scenario expected and demonstrated, such as a stale read. Null
+   * for ordinary scenarios.
+   */
   readonly shown: string | null;
-  /** The last steps before the violation, one line each, oldest first; empty when passed. */
+  /** The last steps before the violation, one line each, oldest first. Empty if the run passed. */
   readonly trace: readonly string[];
 }
 
@@ -52,19 +65,22 @@ export interface ResourceSample {
   readonly replica: NodeId;
   /** Resident memory. */
   readonly memoryBytes: number;
-  /** Open files and sockets. */
+  /** The number of open files and sockets. */
   readonly descriptors: number;
   readonly diskBytes: number;
 }
 
-/** A fault as it really struck. */
+/** A fault as it was actually injected. */
 export interface Injection {
   readonly atMs: number;
-  /** The `at` of the scenario, which counts from the first leader on. Absent in results of before there was any. */
+  /**
+   * The step's `at` in the scenario, measured from the election of the first leader. Absent in results from
+   * older versions.
+   */
   readonly writtenAtMs?: number;
-  /** null: momentary, or still there at the end. */
+  /** When the fault was healed. Null if it ended by itself, or was still active at the end of the run. */
   readonly healedAtMs: number | null;
-  /** One phrase, for example `partition: n2 cut off from n1, n3`. */
+  /** A short description, for example `partition: n2 cut off from n1, n3`. */
   readonly what: string;
   readonly on: readonly NodeId[];
 }

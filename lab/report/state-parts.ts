@@ -1,4 +1,7 @@
-/** Of a described state, each part by what it tells of: `commit` -> `commit=7`. */
+/**
+ * A replica's state description, split into its parts and keyed by topic: for example, `commit` maps to
+ * `commit=7`.
+ */
 export type StateParts = Map<string, string>;
 
 const PART =
@@ -6,12 +9,12 @@ const PART =
 const ROLE = /^(follower|pre-candidate|candidate|leader)$/;
 const GONE = 'no more ';
 
-/** @param state - as `describeState` tells it, the name of the replica first. */
+/** Splits the output of `describeState`, which starts with the replica's id, into its parts. */
 export function partsOf(state: string): StateParts {
   return changed(new Map(), state.slice(state.indexOf(' ') + 1));
 }
 
-/** The state after what `newsOf` told. */
+/** Returns the state that results from applying the output of `describeChanges` to `before`. */
 export function changed(before: StateParts, news: string): StateParts {
   const parts = new Map(before);
   for (const part of news.match(PART) ?? []) {
@@ -21,7 +24,10 @@ export function changed(before: StateParts, news: string): StateParts {
   return parts;
 }
 
-/** What is new, but for a silence that goes on; and what there is no more. */
+/**
+ * Describes the parts that were added, changed or removed between two states. The countdown of an ongoing
+ * `silent for` part is ignored.
+ */
 export function newsOf(before: StateParts, now: StateParts): string {
   const news: string[] = [];
   for (const [subject, part] of now) {

@@ -4,7 +4,7 @@ import { describeObservation } from './describe-observation.ts';
 type Step = { readonly atMs: number; readonly line: string } | WorldObservation;
 
 /**
- * The last steps of a run, for the reader of a violation. They are put into words only when asked for:
+ * Keeps the last steps of a run, to print with a violation. Steps are formatted only on demand, because
  * nearly every run passes.
  */
 export class StepTrace {
@@ -12,13 +12,14 @@ export class StepTrace {
   #older: Step[] = [];
   #newer: Step[] = [];
 
-  /** @param kept - lines to show at the most. */
+  /** @param kept - The maximum number of lines to show. */
   constructor(kept: number) {
     this.#kept = kept;
   }
 
   observe(observation: WorldObservation): void {
-    // The state of a step lives on and changes; what led to it stands in the other observations.
+    // Skip state observations: they refer to a live object that keeps changing, and the other observations
+    // show what led to that state.
     if (observation.kind === 'replica' && observation.observation.kind === 'step') return;
     this.#add(observation);
   }
@@ -27,14 +28,17 @@ export class StepTrace {
     this.#add({ atMs, line });
   }
 
-  /** Oldest first, each with its moment. */
+  /** Returns the kept steps, oldest first, each with its time. */
   lines(): string[] {
     return [...this.#older, ...this.#newer]
       .slice(-this.#kept)
       .map((step) => `${step.atMs.toFixed(3)} ms  ${'line' in step ? step.line : describeObservation(step)}`);
   }
 
-  /** Two halves, of which the older is dropped whole: nothing is moved for each step. */
+  /**
+   * Appends a step. Two buffers take turns and the older is dropped as a whole, which avoids shifting an
+   * array on every step.
+   */
   #add(step: Step): void {
     this.#newer.push(step);
     if (this.#newer.length < this.#kept) return;

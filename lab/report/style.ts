@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 
-/** What a text means, in colour or without. */
+/** Functions that style terminal text by its meaning, with or without colour. */
 export interface Style {
   good(text: string): string;
   bad(text: string): string;
@@ -8,7 +8,7 @@ export interface Style {
   faint(text: string): string;
 }
 
-/** Whether there is a terminal that shows colour is for the caller to know; nothing is asked here. */
+/** Returns a coloured or plain style. The caller decides whether the terminal supports colour. */
 export function style(colour: boolean): Style {
   const as =
     (format: Parameters<typeof styleText>[0]) =>

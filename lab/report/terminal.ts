@@ -4,15 +4,18 @@ import { againCommand } from './replay.ts';
 import type { Injection, RunResult } from './run-result.ts';
 import type { Style } from './style.ts';
 
-/** More lines than this of one kind are a list nobody reads; the middle goes, and says so. */
+/**
+ * The maximum length of a list in a verdict. The middle of a longer list is replaced by a count of the
+ * omitted lines.
+ */
 const LINES_MAX = 24;
 
-/** The verdict on one run, for a human at a terminal; ends with a newline. */
+/** Formats the verdict for one run for the terminal. Ends with a newline. */
 export function formatVerdict(result: RunResult, style: Style): string {
   return [
     `${titleOf([result], style)}  ${style.strong(result.scenario)}  seed ${result.seed}`,
     ...formatViolation(result, style),
-    ...(result.shown === null ? [] : row('shown', [result.shown], style)),
+    ...(result.shown === null ? [] : row('demonstrated', [result.shown], style)),
     ...row(
       'injected',
       result.injections.length === 0 ? ['nothing'] : injectionLines(result.injections),
@@ -23,22 +26,25 @@ export function formatVerdict(result: RunResult, style: Style): string {
     ...row('longest unavailable', [formatMoment(result.longestUnavailableMs)], style),
     ...row('checkers', [checkersLine(result)], style),
     ...row('ran', [ranLine(result)], style),
-    ...row('not expressed', result.notExpressed ?? [], style),
-    ...row('kept in', result.kept ? [result.kept] : [], style),
+    ...row('not supported', result.notExpressed ?? [], style),
+    ...row('files kept in', result.kept ? [result.kept] : [], style),
     ...(result.world === undefined ? row('digest', [result.digest], style) : []),
-    ...row(result.world === undefined ? 'replay' : 'again', [againCommand(result)], style),
+    ...row(result.world === undefined ? 'replay' : 'rerun', [againCommand(result)], style),
     '',
   ].join('\n');
 }
 
-/** One word for all of these runs. */
+/** Returns the overall verdict of the runs as one word: PASSED, UNDECIDED or VIOLATED. */
 export function titleOf(results: readonly RunResult[], style: Style): string {
   const violations = results.flatMap(({ violation }) => (violation === null ? [] : [violation]));
   if (violations.length === 0) return style.good('PASSED');
   return style.bad(violations.every(({ undecided }) => undecided === true) ? 'UNDECIDED' : 'VIOLATED');
 }
 
-/** The violation in one sentence, what it breaks, and the last steps before it; nothing when passed. */
+/**
+ * Formats the violation's message, the violated property, and the last steps before it. Returns no lines if
+ * the run passed.
+ */
 function formatViolation(result: RunResult, style: Style): string[] {
   const { violation, trace } = result;
   if (violation === null) return [];
@@ -47,7 +53,7 @@ function formatViolation(result: RunResult, style: Style): string[] {
   return [
     ...row(violation.undecided ? 'undecided' : 'violation', [style.bad(violation.sentence)], style),
     ...row('found by', [`${violation.checker}, at ${formatMoment(violation.atMs)}`], style),
-    ...(property === undefined ? [] : row('must hold', [property], style)),
+    ...(property === undefined ? [] : row('property', [property], style)),
     ...(violation.undecided ? [] : row('last steps', steps, style)),
   ];
 }
@@ -56,11 +62,11 @@ export function operationsLine(operations: RunResult['operations']): string {
   const { attempted, acknowledged, failed, unknown } = operations;
   return (
     `${formatCount(attempted)} attempted: ${formatCount(acknowledged)} acknowledged, ` +
-    `${formatCount(failed)} failed, ${formatCount(unknown)} of unknown outcome`
+    `${formatCount(failed)} failed, ${formatCount(unknown)} with unknown outcome`
   );
 }
 
-/** A label and its lines, the first beside it and the others below. */
+/** Formats a labelled row, with the first line next to the label and the other lines aligned below it. */
 export function row(label: string, lines: readonly string[], style: Style): string[] {
   const padded = label.padEnd(LABEL_WIDTH);
   return lines.map((line, i) => `  ${i === 0 ? style.faint(padded) : ' '.repeat(LABEL_WIDTH)}  ${line}`);
@@ -79,11 +85,13 @@ function injectionLines(injections: readonly Injection[]): string[] {
   );
 }
 
-/** Whom it struck, unless the phrase has said so already. */
+/**
+ * Returns a suffix that names the affected replicas, unless the fault's description already names them all.
+ */
 function unnamed({ what, on }: Injection): string {
   const words = what.split(/[^\w.-]+/);
   if (on.length > 0 && on.every((id) => words.includes(id))) return '';
-  return `  (on ${on.length === 0 ? 'nobody' : on.join(', ')})`;
+  return `  (on ${on.length === 0 ? 'no replica' : on.join(', ')})`;
 }
 
 function leaderLines(leaders: RunResult['leaders']): string[] {
@@ -97,7 +105,7 @@ function checkersLine(result: RunResult): string {
   const passed = result.checkers.filter((checker) => checker.passed).length;
   const broken = result.checkers.filter((checker) => !checker.passed).map((checker) => checker.name);
   if (broken.length === 0) return `${formatCounted(passed, 'checker')} passed`;
-  return `${formatCounted(passed, 'checker')} passed, not ${broken.join(', ')}`;
+  return `${formatCounted(passed, 'checker')} passed; not passed: ${broken.join(', ')}`;
 }
 
 function ranLine(result: RunResult): string {

@@ -2,10 +2,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageFolder } from '../cli/package.ts';
 
-/** What draws a run in a browser; `npm run build` puts `viewer/` into this one file. */
+/**
+ * The browser script that renders the timeline. `npm run build` bundles `lab/report/viewer` into this file.
+ */
 const file = join(packageFolder, 'dist', 'lab', 'report', 'viewer.js');
 
 export function viewerScript(): string {
-  // In a page, a script ends where its end is written, be it within quotes.
+  // An inline script ends at the first `</script`, even inside a string literal.
   return readFileSync(file, 'utf8').replaceAll('</script', '<\\/script');
 }

@@ -5,14 +5,14 @@ import type { Paper } from './paper.ts';
 import { ticksOf } from './span.ts';
 
 /**
- * Drawn by hand, as they share one axis with lanes and the arrows between them: libraries for charts keep an axis, a
- * canvas and a cursor of their own for each.
+ * The charts are rendered without a library because they share one time axis with the replica lanes and
+ * message arrows. Chart libraries give each chart its own axis, canvas and cursor.
  */
 
 const LATENCIES_MS = { least: 0.1, most: 10_000 };
-/** Room for what a chart shows, above it. */
+/** The height reserved for the title above each chart, in pixels. */
 const TITLE = 18;
-/** As far as titles reach. */
+/** The width reserved for the title of the latency chart, in pixels. */
 const TITLES = 64;
 const GRID = [
   [1, '1 ms'],
@@ -21,7 +21,7 @@ const GRID = [
   [1000, '1 s'],
 ] as const;
 
-/** How high an operation stands that took so long. */
+/** Returns the y coordinate of a latency on the logarithmic scale of the latency chart. */
 export function latencyAt({ latencies: { top, height } }: Layout, ms: number): number {
   const { least, most } = LATENCIES_MS;
   const share = Math.log(Math.min(most, Math.max(least, ms)) / least) / Math.log(most / least);
@@ -34,7 +34,7 @@ export function drawLatencies(paper: Paper, operations: Operations, layout: Layo
   paper.box(0, band.top, paper.width, band.height, 'field');
   for (const [ms] of GRID) paper.line([0, y(ms)], [paper.width, y(ms)], 'line');
   const { from, to } = operations.calledIn(paper.span);
-  // Of the many that were served, those that would lie on one another are drawn once.
+  // Acknowledged operations are numerous, so those that fall on the same pixel are rendered only once.
   const drawn = new Uint8Array((Math.ceil(paper.width) + 1) * band.height);
   paper.brush.fillStyle = paper.colour('leader');
   for (let at = from; at < to; at += 1) {
@@ -59,7 +59,7 @@ export function drawLatencies(paper: Paper, operations: Operations, layout: Layo
   paper.text('latencies', 4, band.top + 9, 200, 'faint');
 }
 
-/** Failed: a triangle. Of unknown outcome: a cross. */
+/** Renders a failed operation as a triangle, and one with unknown outcome as a cross. */
 function drawUnserved(paper: Paper, failed: boolean, x: number, y: number): void {
   const { brush } = paper;
   if (failed) {
@@ -75,7 +75,7 @@ function drawUnserved(paper: Paper, failed: boolean, x: number, y: number): void
   paper.line([x - 4, y + 4], [x + 4, y - 4], 'bad', 2);
 }
 
-/** Of less time a rate says nothing. */
+/** The minimum bin width of the throughput chart. A rate over a shorter time is mostly noise. */
 const BIN_MIN_MS = 100;
 
 export function drawThroughput(
@@ -99,10 +99,16 @@ export function drawThroughput(
     if (place !== null)
       paper.box(place.x, band.top + band.height - height, place.width + 0.5, height, 'leader');
   }
-  paper.text(`acknowledged, up to ${Math.round(most)} a second`, 4, band.top + 8, paper.width - 10, 'faint');
+  paper.text(
+    `acknowledged operations, up to ${Math.round(most)} per second`,
+    4,
+    band.top + 8,
+    paper.width - 10,
+    'faint',
+  );
 }
 
-/** How the lines of the replicas are told apart, in their order. */
+/** The line styles that distinguish the replicas, in lane order. */
 const LINES = [
   { word: 'solid', dash: [] },
   { word: 'dashed', dash: [7, 3] },
@@ -117,13 +123,7 @@ const lineOf = (at: number): (typeof LINES)[number] => LINES[at % LINES.length] 
 export function drawIndexes(paper: Paper, { lanes }: Drawing, { indexes: band }: Layout): void {
   paper.box(0, band.top, paper.width, band.height, 'field');
   if (lanes.every(({ indexes }) => indexes.length === 0)) {
-    paper.text(
-      'how far the log is committed was not told in this run',
-      4,
-      band.top + 8,
-      paper.width,
-      'faint',
-    );
+    paper.text('commit indexes were not recorded in this run', 4, band.top + 8, paper.width, 'faint');
     return;
   }
   const seen = lanes.map((lane) => seenIndexes(lane, paper.span));
@@ -150,7 +150,7 @@ export function drawIndexes(paper: Paper, { lanes }: Drawing, { indexes: band }:
   const lines = lanes.map(({ replica }, at) => `${replica} ${lineOf(at).word}`).join(', ');
   const told = all.length === 0 ? '' : `, ${least} to ${most}`;
   paper.text(
-    `entries committed (blue) and applied (orange)${told}: ${lines}`,
+    `commit index (blue) and applied index (orange)${told}: ${lines}`,
     4,
     band.top + 8,
     paper.width - 10,
@@ -177,7 +177,7 @@ function drawSteps(
   brush.beginPath();
   let before: number | null = null;
   for (const { atMs, y } of points) {
-    // It stays as it was until it changes.
+    // Render a step line: the index stays constant until the next point.
     if (before !== null) brush.lineTo(paper.x(atMs), before);
     brush.lineTo(paper.x(atMs), y);
     before = y;
@@ -194,7 +194,7 @@ export function drawOutage(paper: Paper, { outage }: Drawing, { latencies, throu
   const height = throughput.top + throughput.height - latencies.top;
   paper.hatch(x, latencies.top, width, height, 'bad', 28);
   paper.frame(x, latencies.top, width, height, 'bad');
-  const told = `longest without an answer: ${((outage.toMs - outage.fromMs) / 1000).toFixed(3)} s`;
+  const told = `longest unavailable: ${((outage.toMs - outage.fromMs) / 1000).toFixed(3)} s`;
   const textWidth = paper.brush.measureText(told).width;
   const textAt = Math.min(Math.max(TITLES, x + width + 6), paper.width - textWidth - 4);
   const y = latencies.top + 9;

@@ -7,14 +7,17 @@ const DEEDS_MAX = 12;
 
 export interface Moment {
   readonly atMs: number;
-  /** What happened around it, in order; null: the page does not hold it. */
+  /** The steps around this moment, in order. Null if they were omitted from the page. */
   readonly steps: readonly Step[] | null;
   readonly states: ReadonlyMap<string, StateParts> | null;
-  /** What clients waited for. */
+  /** The client operations pending at this moment. */
   readonly deeds: readonly Deed[];
 }
 
-/** The states at the cursor, with what its step changed; and what happened before and after. */
+/**
+ * Shows the details at the cursor: each replica's state with the latest changes highlighted, the pending
+ * operations, and the surrounding steps.
+ */
 export function showMoment(
   { atMs, steps, states, deeds }: Moment,
   { panel, replay, go }: { panel: HTMLElement; replay: string | null; go: (atMs: number) => void },
@@ -22,8 +25,8 @@ export function showMoment(
   const heading = make('h2', {}, `At ${(atMs / 1000).toFixed(6)} s`);
   if (steps === null || states === null) {
     const from = Math.max(0, Math.floor(atMs / 1000) - 1);
-    const how = replay === null ? '' : ` ${replay} --from ${from}s --until ${from + 2}s prints them.`;
-    const told = make('p', {}, `The steps around this moment are not in this page.${how}`);
+    const how = replay === null ? '' : ` To print them, run: ${replay} --from ${from}s --until ${from + 2}s`;
+    const told = make('p', {}, `The steps around this time were omitted from this page.${how}`);
     panel.replaceChildren(heading, told, deedsOf(deeds));
     return;
   }
@@ -35,7 +38,7 @@ export function showMoment(
   );
 }
 
-const endings: Readonly<Record<string, string>> = { f: ', failed', u: ', then gave up' };
+const endings: Readonly<Record<string, string>> = { f: ', failed', u: ', unknown outcome' };
 
 function deedsOf(deeds: readonly Deed[]): HTMLElement {
   const told = deeds
@@ -45,7 +48,7 @@ function deedsOf(deeds: readonly Deed[]): HTMLElement {
         `${what} (from ${(calledMs / 1000).toFixed(3)} s, ${tookMs.toFixed(1)} ms${endings[outcome] ?? ''})`,
     );
   if (deeds.length > DEEDS_MAX) told.push(`${deeds.length - DEEDS_MAX} more`);
-  return make('p', {}, `Clients waited for: ${told.join('; ') || 'nothing'}.`);
+  return make('p', {}, `Pending operations: ${told.join('; ') || 'none'}.`);
 }
 
 function newsAt(atMs: number, steps: readonly Step[]): ReadonlyMap<string, StateParts> {
@@ -71,7 +74,7 @@ function tableOf(
   return make(
     'table',
     { class: 'states' },
-    make('caption', {}, 'States; marked is what changed just then'),
+    make('caption', {}, 'Replica states; changes at this moment are highlighted'),
     ...rows,
   );
 }
@@ -89,7 +92,7 @@ function listOf(steps: readonly Step[], atMs: number, go: (atMs: number) => void
   return make('ol', { class: 'steps' }, ...rows);
 }
 
-/** Text stays text, whatever stands in it. */
+/** Creates a DOM element. Strings become text nodes, so they are never parsed as HTML. */
 function make(
   name: string,
   attributes: Readonly<Record<string, string>>,

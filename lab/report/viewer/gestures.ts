@@ -1,7 +1,9 @@
-/** What one can do to the picture; a share is a part of its width. */
+/**
+ * The actions that a user can perform on the timeline. Positions and distances are fractions of its width.
+ */
 export interface Actions {
   move(share: number): void;
-  /** @param share - where on the picture; null: wherever one looks. */
+  /** @param fraction - The position to zoom around, or null for the cursor or the centre of the view. */
   zoom(closer: number, share: number | null): void;
   all(): void;
   pick(share: number, y: number): void;
@@ -10,13 +12,13 @@ export interface Actions {
 
 const CLICK_PX = 4;
 
-/** By keys, by buttons, by mouse and by finger. */
+/** Connects keyboard, button, mouse and touch input to the actions. */
 export function listen(whole: HTMLElement, canvas: HTMLCanvasElement, actions: Actions): void {
   const deeds: Readonly<Record<string, () => void>> = {
     earlier: () => actions.move(-0.25),
     later: () => actions.move(0.25),
-    closer: () => actions.zoom(2, null),
-    wider: () => actions.zoom(0.5, null),
+    'zoom in': () => actions.zoom(2, null),
+    'zoom out': () => actions.zoom(0.5, null),
     all: () => actions.all(),
     'step back': () => actions.step(-1),
     step: () => actions.step(1),
@@ -24,9 +26,9 @@ export function listen(whole: HTMLElement, canvas: HTMLCanvasElement, actions: A
   const keys: Readonly<Record<string, string>> = {
     ArrowLeft: 'earlier',
     ArrowRight: 'later',
-    '+': 'closer',
-    '=': 'closer',
-    '-': 'wider',
+    '+': 'zoom in',
+    '=': 'zoom in',
+    '-': 'zoom out',
     '0': 'all',
     ',': 'step back',
     '.': 'step',
@@ -63,7 +65,7 @@ function listenToPointer(canvas: HTMLCanvasElement, actions: Actions): void {
   canvas.addEventListener('pointercancel', () => {
     from = null;
   });
-  // A plain wheel goes on scrolling the page.
+  // Without a modifier key, the vertical wheel still scrolls the page.
   canvas.addEventListener(
     'wheel',
     (event) => {

@@ -2,12 +2,12 @@ import type { Drawing, Lane, Stretch } from '../drawing.ts';
 import { type Band, barOf, FAULT_ROW, type Layout } from './layout.ts';
 import type { Paper } from './paper.ts';
 
-/** Shorter ones for where there is less room. */
+/** The labels for each role, longest first. The first one that fits is used. */
 const words: Readonly<Record<Stretch['role'], (term: number) => readonly string[]>> = {
-  follower: () => ['follows'],
-  'pre-candidate': () => ['asks for votes', 'asks'],
-  candidate: () => ['campaigns'],
-  leader: (term) => [`leads term ${term}`, `term ${term}`, String(term)],
+  follower: () => ['follower'],
+  'pre-candidate': () => ['pre-candidate', 'pre-vote'],
+  candidate: () => ['candidate'],
+  leader: (term) => [`leader in term ${term}`, `term ${term}`, String(term)],
   down: () => ['down'],
   stopped: () => ['stopped'],
 };
@@ -31,7 +31,7 @@ function drawStretch(paper: Paper, { fromMs, toMs, role, term }: Stretch, { top,
   paper.box(x, top, width, height, role === 'leader' ? 'leader' : isDown ? 'field' : 'follower');
   if (isDown) paper.hatch(x, top, width, height, 'faint');
   else if (role !== 'leader' && role !== 'follower') paper.hatch(x, top, width, height, 'fault', 9);
-  // Beside the name of the replica, wherever the stretch begins.
+  // Keep the label to the right of the replica's name, even if the interval starts further left.
   const textAt = Math.max(x + 6, 44);
   const middle = top + height / 2;
   const room = x + width - textAt - 4;
@@ -55,7 +55,7 @@ function drawTroubles(paper: Paper, { troubles }: Lane, { top, height }: Band): 
   }
 }
 
-/** Words on something hatched. */
+/** Renders a label on a solid background, so that it is readable over hatching. */
 function drawTag(paper: Paper, told: string, x: number, y: number, room: number): void {
   const { width } = paper.brush.measureText(told);
   if (width > room) return;

@@ -5,9 +5,12 @@ export interface Band {
   readonly height: number;
 }
 
-/** Where everything stands, from top to bottom. It is the same however close one looks, so that nothing jumps. */
+/**
+ * The vertical position of each part of the timeline. It does not depend on the zoom level, so that nothing
+ * jumps when zooming.
+ */
 export interface Layout {
-  /** Faults that last at the same time stand below each other. */
+  /** The faults, arranged in rows so that overlapping faults are in different rows. */
   readonly faultRows: readonly (readonly DrawnFault[])[];
   readonly lanes: readonly Band[];
   readonly latencies: Band;
@@ -18,7 +21,9 @@ export interface Layout {
 }
 
 export const FAULT_ROW = 18;
-/** Messages are written between lanes; where there are many of those, less is. */
+/**
+ * The height of a replica's lane, including space for message labels. Lanes are smaller when there are many.
+ */
 const laneHeight = (lanes: number): number => (lanes > 5 ? 56 : 76);
 const GAP = 10;
 
@@ -41,7 +46,10 @@ export function layoutOf({ faults, lanes }: Drawing): Layout {
   };
 }
 
-/** Where in its lane the bar of a replica is: thin once messages need the room between them. */
+/**
+ * Returns the position of a replica's role bar within its lane. When zoomed in, the bar is thinner to leave
+ * space for messages.
+ */
 export function barOf({ top, height }: Band, isClose: boolean): Band {
   return isClose ? { top: top + 16, height: 18 } : { top: top + 2, height: height - 12 };
 }

@@ -4,14 +4,14 @@ import type { Colour, Paper } from './paper.ts';
 import type { Step, Way } from './steps.ts';
 
 const LINE = 13;
-/** Room for words between two lanes. */
+/** The height available for labels between two lanes. */
 const GAP = 4 * LINE;
 
 interface Label {
   readonly words: string;
   readonly x: number;
   readonly y: number;
-  /** Between two lanes: it has to stay there. */
+  /** The space between two lanes in which the label must stay. */
   readonly gap: Band;
   readonly isBold: boolean;
 }
@@ -22,7 +22,9 @@ interface DrawnWay {
   readonly isBold: boolean;
 }
 
-/** Messages as arrows from lane to lane, and writes as bars in their lane, until they are durable. */
+/**
+ * Renders messages as arrows between lanes, and disk writes as bars that extend until the write is durable.
+ */
 export function drawWays(
   paper: Paper,
   { lanes }: Drawing,
@@ -46,7 +48,7 @@ export function drawWays(
 function drawArrow(paper: Paper, { atMs, way, isBold }: DrawnWay, y1: number, y2: number): Label {
   const x1 = paper.x(atMs);
   const isLost = way.untilMs === null;
-  // One that was lost ends on its way, steeply.
+  // A lost message is a steep arrow that stops partway.
   const x2 = isLost ? x1 + 8 : paper.x(way.untilMs);
   const y = isLost ? y1 + (y2 - y1) * 0.4 : y2;
   const stroke = isLost ? 'bad' : colourOf(way.words);
@@ -55,7 +57,7 @@ function drawArrow(paper: Paper, { atMs, way, isBold }: DrawnWay, y1: number, y2
   else drawHead(paper, { x1, y1, x2, y2 }, stroke);
   const words = isLost ? `lost: ${way.words}` : way.words;
   const down = y2 > y1;
-  // Beside the lane it leaves, also where it goes farther than to the next one.
+  // Place the label next to the sender's lane, even if the arrow crosses several lanes.
   const gap = { top: down ? y1 : y1 - GAP, height: GAP };
   return { words, x: x1 + 8, y: y1 + (down ? GAP : -GAP) * 0.3, gap, isBold };
 }
@@ -91,13 +93,16 @@ function drawWrite(paper: Paper, { atMs, way, isBold }: DrawnWay, bottom: number
   return { words: told, x: place?.x ?? -1, y: bottom, gap: { top: bottom, height: GAP }, isBold };
 }
 
-/** Votes and what goes with them are rare, and what one looks for. */
+/**
+ * Returns the colour of a message's arrow. Election messages are highlighted, because they are rare and
+ * usually of most interest.
+ */
 function colourOf(words: string): Colour {
   if (/Vote|TimeoutNow/.test(words)) return 'fault';
   return words.startsWith('Heartbeat') ? 'faint' : 'leader';
 }
 
-/** Those at the cursor first, and of the others as many as there is room for. */
+/** Renders as many labels as fit without overlapping, starting with those at the cursor. */
 function writeLabels(paper: Paper, labels: readonly Label[]): void {
   const written: { readonly x: number; readonly y: number; readonly end: number }[] = [];
   for (const { words, x, y, gap, isBold } of [...labels].sort(

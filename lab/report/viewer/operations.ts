@@ -3,7 +3,7 @@ import { type PackedLines, unpackLines } from '../packed-lines.ts';
 import type { Span } from './span.ts';
 import { unpack } from './unpack.ts';
 
-/** What a client did, or tried to do. */
+/** One client operation, with its description, timing and outcome. */
 export interface Deed {
   readonly what: string;
   readonly calledMs: number;
@@ -11,16 +11,16 @@ export interface Deed {
   readonly outcome: string;
 }
 
-/** What clients did, in the order of their calls, to be looked up by time. */
+/** The client operations of a run in call order, with lookup by time. */
 export class Operations {
   readonly count: number;
   readonly calledMs: Float64Array;
   readonly tookMs: Float64Array;
   readonly outcomes: string;
-  /** When operations were acknowledged, in order. */
+  /** The times at which operations were acknowledged, sorted. */
   readonly acknowledgedMs: Float64Array;
   readonly #longestMs: number;
-  /** In words, unpacked once somebody asks. */
+  /** The description of each operation, decoded on first use. */
   #deeds: Promise<readonly string[]> | null = null;
 
   constructor({ after, took, outcomes }: DrawnOperations) {
@@ -39,9 +39,9 @@ export class Operations {
       .sort();
   }
 
-  /** What clients waited for at a moment, in the order of their calls. */
+  /** Returns the operations that were pending at a time, in call order. */
   async underWay(atMs: number): Promise<readonly Deed[]> {
-    this.#deeds ??= unpack<PackedLines>('deeds').then(unpackLines);
+    this.#deeds ??= unpack<PackedLines>('operations').then(unpackLines);
     const deeds = await this.#deeds;
     const found: Deed[] = [];
     for (let at = firstFrom(this.calledMs, atMs - this.#longestMs); at < this.count; at += 1) {
@@ -53,13 +53,16 @@ export class Operations {
     return found;
   }
 
-  /** Those called in this time: `from` inclusive, `to` exclusive. */
+  /**
+   * Returns the index range of the operations called in a time span, with `from` inclusive and `to`
+   * exclusive.
+   */
   calledIn({ fromMs, toMs }: Span): { from: number; to: number } {
     return { from: firstFrom(this.calledMs, fromMs), to: firstFrom(this.calledMs, toMs) };
   }
 }
 
-/** The first place in a sorted list that holds this or more. */
+/** Returns the first index in a sorted array whose element is at least `value`. */
 export function firstFrom(sorted: Float64Array, value: number): number {
   let low = 0;
   let high = sorted.length;

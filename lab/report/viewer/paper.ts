@@ -12,10 +12,10 @@ export type Colour =
   | 'fault-back'
   | 'bad'
   | 'line'
-  /** Behind words: what lies there shows through. */
+  /** The translucent background behind labels. */
   | 'label';
 
-/** One canvas, with time from left to right, in the colours of the page. */
+/** Drawing primitives for a canvas whose x axis is time, using the colours from the page's CSS. */
 export class Paper {
   readonly brush: CanvasRenderingContext2D;
   readonly width: number;
@@ -24,7 +24,7 @@ export class Paper {
 
   constructor(canvas: HTMLCanvasElement, height: number, span: Span) {
     const brush = canvas.getContext('2d');
-    if (brush === null) throw new Error('this browser draws no canvas');
+    if (brush === null) throw new Error('this browser does not support a 2D canvas');
     const width = canvas.clientWidth;
     const sharp = window.devicePixelRatio;
     canvas.width = Math.round(width * sharp);
@@ -47,7 +47,7 @@ export class Paper {
     return this.#style.getPropertyValue(`--${name}`);
   }
 
-  /** The seen part of a stretch of time: where it begins, and how wide it is; null when it lies elsewhere. */
+  /** Returns the x position and width of the visible part of a time range, or null if it is out of view. */
   stretch(fromMs: number, toMs: number): { x: number; width: number } | null {
     if (toMs < this.span.fromMs || fromMs > this.span.toMs) return null;
     const x = Math.max(-2, this.x(fromMs));
@@ -75,7 +75,7 @@ export class Paper {
     brush.stroke();
   }
 
-  /** Slanted lines, for what has to be told apart without colours. */
+  /** Fills a rectangle with diagonal lines, so that it can be distinguished without colour. */
   hatch(x: number, y: number, width: number, height: number, stroke: Colour, gap = 7): void {
     const { brush } = this;
     brush.save();
@@ -85,7 +85,7 @@ export class Paper {
     brush.strokeStyle = this.colour(stroke);
     brush.lineWidth = 1.2;
     brush.beginPath();
-    // From a place that is the same for every stretch, so that nothing flickers when the run is moved.
+    // Align the lines to a fixed grid, so that they do not flicker while panning.
     for (let at = Math.floor((x - height) / gap) * gap; at < x + width; at += gap) {
       brush.moveTo(at, y + height);
       brush.lineTo(at + height, y);
@@ -94,7 +94,7 @@ export class Paper {
     brush.restore();
   }
 
-  /** As much of a text as there is room for; nothing where that would be a letter or two. */
+  /** Renders text, truncated to fit `width`. Renders nothing if only a few letters would fit. */
   text(words: string, x: number, y: number, width: number, fill: Colour = 'text'): void {
     const { brush } = this;
     brush.fillStyle = this.colour(fill);

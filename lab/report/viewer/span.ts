@@ -1,13 +1,15 @@
-/** The stretch of a run that is seen. */
+/** The visible time range of a run. */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** Steps of one run are microseconds apart. */
+/** The narrowest time range that can be shown. Steps of a run can be only microseconds apart. */
 const WIDTH_MIN_MS = 0.02;
 
-/** The moment in question stays where it is on the screen, as far as the run's ends allow. */
+/**
+ * Zooms by a factor, keeping `aroundMs` at the same screen position as far as the bounds of the run allow.
+ */
 export function zoomed(
   { fromMs, toMs }: Span,
   { closer, aroundMs, endMs }: { closer: number; aroundMs: number; endMs: number },
@@ -21,7 +23,7 @@ export function moved({ fromMs, toMs }: Span, byMs: number, endMs: number): Span
   return within(fromMs + byMs, toMs - fromMs, endMs);
 }
 
-/** With a margin, so that what begins and ends there is seen to do so. */
+/** Returns a span that shows a time range with a margin, so that its start and end are visible. */
 export function around(fromMs: number, toMs: number, endMs: number): Span {
   const margin = Math.max((toMs - fromMs) / 4, 100);
   return within(fromMs - margin, Math.min(endMs, toMs - fromMs + 2 * margin), endMs);
@@ -32,7 +34,7 @@ function within(fromMs: number, widthMs: number, endMs: number): Span {
   return { fromMs: from, toMs: from + widthMs };
 }
 
-/** Round moments for an axis, at most so many, each with what to write there. */
+/** Returns up to about `atMost` axis ticks at round times, each with its label. */
 export function ticksOf({ fromMs, toMs }: Span, atMost: number): { atMs: number; label: string }[] {
   const least = (toMs - fromMs) / atMost;
   const power = 10 ** Math.floor(Math.log10(least));

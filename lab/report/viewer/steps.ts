@@ -4,22 +4,22 @@ import { changed, partsOf, type StateParts } from '../state-parts.ts';
 import type { Span } from './span.ts';
 import { unpack } from './unpack.ts';
 
-/** Something that happened, in the words of `kontiki replay`. */
+/** One event of the run, described as `kontiki replay` prints it. */
 export interface Step {
   readonly atMs: number;
   readonly replica: string;
   readonly line: string;
-  /** A message, at the moment it left; or a write, at the moment it was begun. */
+  /** Set if this step sends a message or starts a disk write. */
   readonly way: Way | null;
-  /** What changed of the replica's state; null: it tells of something else. */
+  /** The changes to the replica's state, or null if this step is not a state change. */
   readonly news: string | null;
 }
 
 export interface Way {
-  /** The same for a write. */
+  /** The recipient of the message. For a disk write, the writing replica itself. */
   readonly to: string;
   readonly words: string;
-  /** null: it never came, or was never durable. */
+  /** When the message arrived or the write became durable. Null if it never did. */
   readonly untilMs: number | null;
 }
 
@@ -28,14 +28,14 @@ interface Block {
   readonly steps: readonly Step[];
 }
 
-/** Blocks are unpacked when they are looked at, and few are kept. */
+/** The number of decoded step blocks to cache. Blocks are decoded on demand. */
 const BLOCKS_HELD = 6;
 
-/** How far to look from a moment on for something that happened: most of the time little is enough. */
+/** The widening distances at which to search for steps around a time. A small distance is usually enough. */
 const REACHES_MS = [2, 20, 200, 2_000, 20_000];
 const STEPS_AROUND = 40;
 
-/** All that happened in the run, as far as the page holds it. */
+/** Provides access by time to the steps embedded in the page. */
 export class Steps {
   readonly #blocks: Drawing['blocks'];
   readonly #held = new Map<number, Promise<Block>>();
@@ -44,7 +44,10 @@ export class Steps {
     this.#blocks = blocks;
   }
 
-  /** How many blocks a stretch of time touches: the closer one looks, the fewer. */
+  /**
+   * Returns how many blocks' worth of steps a time span covers, as a fractional number. It decreases when
+   * zooming in.
+   */
   share(span: Span): number {
     return this.#blocks
       .filter((block) => block.toMs >= span.fromMs && block.fromMs <= span.toMs)
@@ -54,7 +57,10 @@ export class Steps {
       }, 0);
   }
 
-  /** Null where the page does not hold them. Messages that left before it, and were on their way, are there as well. */
+  /**
+   * Returns the steps in a time span, including messages sent earlier that were still in flight. Returns null
+   * if the steps were omitted from the page.
+   */
   async in(span: Span): Promise<readonly Step[] | null> {
     const last = this.#blockAt(span.toMs);
     const first = this.#blockAt(span.fromMs);
@@ -70,7 +76,10 @@ export class Steps {
     return inOrder(steps);
   }
 
-  /** What happened nearest to a moment, as much as can be read; null where the page does not hold it. */
+  /**
+   * Returns the steps nearest to a time, widening the search until there are enough to show. Returns null if
+   * they were omitted from the page.
+   */
   async around(atMs: number): Promise<readonly Step[] | null> {
     let steps: readonly Step[] | null = null;
     for (const reachMs of REACHES_MS) {
@@ -80,7 +89,7 @@ export class Steps {
     return steps;
   }
 
-  /** The next moment at which something happened, or the one before. */
+  /** Returns the time of the next or previous step, or null if there is none nearby. */
   async next(atMs: number, direction: 1 | -1): Promise<number | null> {
     for (const reachMs of REACHES_MS) {
       const [fromMs, toMs] = direction > 0 ? [atMs, atMs + reachMs] : [atMs - reachMs, atMs];
@@ -92,7 +101,10 @@ export class Steps {
     return null;
   }
 
-  /** The state of each replica after all that happened up to a moment; null where the page does not hold it. */
+  /**
+   * Returns each replica's state after all steps up to a time, or null if those steps were omitted from the
+   * page.
+   */
   async statesAt(atMs: number): Promise<ReadonlyMap<string, StateParts> | null> {
     const block = await this.#block(this.#blockAt(atMs));
     if (block === null) return null;
@@ -120,7 +132,10 @@ export class Steps {
   }
 }
 
-/** Whatever arrives was noted where it left, so it comes before what follows from it. */
+/**
+ * Sorts steps by time. An arrival is recorded together with its send, so the stable sort keeps it before its
+ * effects.
+ */
 function inOrder(steps: Step[]): Step[] {
   return steps.sort((a, b) => a.atMs - b.atMs);
 }
@@ -141,7 +156,7 @@ function read({ states, after, took, lines }: PackedSteps): Block {
     const way = tookUs === 0 ? null : { to, words: said, untilMs };
     steps.push({ atMs, replica, line, way, news });
     if (untilMs === null) continue;
-    const arrived = to === replica ? `${replica} has it durable: ${said}` : `${to} <- ${replica} ${said}`;
+    const arrived = to === replica ? `${replica} persisted: ${said}` : `${to} <- ${replica} ${said}`;
     steps.push({ atMs: untilMs, replica: to, line: arrived, way: null, news: null });
   }
   return {

@@ -4,7 +4,7 @@ import type { Span } from './span.ts';
 
 const STRETCHES_MAX = 3;
 
-/** What the picture shows, in words. */
+/** Returns a text summary of the visible part of the timeline: roles, faults and operations. */
 export function tell({ lanes, faults }: Drawing, operations: Operations, span: Span): string {
   const isSeen = ({ fromMs, toMs }: Span): boolean => toMs >= span.fromMs && fromMs <= span.toMs;
   const replicas = lanes.map(({ replica, stretches, troubles }) => {
@@ -13,11 +13,9 @@ export function tell({ lanes, faults }: Drawing, operations: Operations, span: S
     const longest = new Set([...seen].sort((a, b) => length(b) - length(a)).slice(0, STRETCHES_MAX));
     const told = seen
       .filter((stretch) => longest.has(stretch))
-      .map(({ role, term }) => (term === 0 ? role : `${role} of term ${term}`));
+      .map(({ role, term }) => (term === 0 ? role : `${role} in term ${term}`));
     const more =
-      seen.length > STRETCHES_MAX
-        ? [`something else ${seen.length - STRETCHES_MAX} times, for less long`]
-        : [];
+      seen.length > STRETCHES_MAX ? [`${seen.length - STRETCHES_MAX} shorter periods omitted`] : [];
     const trouble = new Set(troubles.filter(isSeen).map(({ kind }) => kind));
     return `${replica}: ${[...told, ...more, ...trouble].join(', ')}`;
   });
@@ -29,7 +27,7 @@ export function tell({ lanes, faults }: Drawing, operations: Operations, span: S
     `${seconds(span.fromMs)} to ${seconds(span.toMs)}.`,
     `${replicas.join('; ')}.`,
     struck.length > STRETCHES_MAX ? `${struck.length} faults.` : struck.map((what) => `${what}.`).join(' '),
-    `Operations: ${counts.o} acknowledged, ${counts.f} failed, ${counts.u} of unknown outcome.`,
+    `Operations: ${counts.o} acknowledged, ${counts.f} failed, ${counts.u} with unknown outcome.`,
   ].join(' ');
 }
 

@@ -1,4 +1,4 @@
-/** Reads what the page holds for its script: JSON, deflated, in base64. */
+/** Decodes data embedded in the page as base64 of deflated JSON. */
 export async function unpack<Content>(id: string): Promise<Content> {
   const text = document.getElementById(id)?.textContent ?? '';
   const bytes = Uint8Array.from(atob(text.trim()), (letter) => letter.charCodeAt(0));

@@ -11,12 +11,15 @@ import { around, moved, type Span, zoomed } from './span.ts';
 import { type Step, Steps } from './steps.ts';
 import { tell } from './told.ts';
 
-/** So much of a block of steps is few enough for each message to be seen. */
+/** Individual messages are rendered once the view covers at most this fraction of a step block. */
 const CLOSE_SHARE = 0.12;
 const TELL_AFTER_MS = 300;
 const NEAR_PX = 8;
 
-/** One run on one canvas: what of it is seen, and where the cursor stands. */
+/**
+ * The interactive timeline of one run. It tracks the visible time range and the cursor, and renders them on a
+ * canvas.
+ */
 export class Viewer {
   readonly #drawing: Drawing;
   readonly #layout: Layout;
@@ -25,7 +28,7 @@ export class Viewer {
   readonly #canvas: HTMLCanvasElement;
   #span: Span;
   #cursorMs: number | null = null;
-  /** Messages and writes of a stretch that holds what is seen. */
+  /** The decoded messages and writes for a time range that contains the visible one. */
   #near: { readonly span: Span; readonly steps: readonly Step[] } | null = null;
   #frame = 0;
   #telling = 0;
@@ -68,7 +71,7 @@ export class Viewer {
     return this.#span.toMs - this.#span.fromMs;
   }
 
-  /** What is looked at closer: the cursor, where it is seen. */
+  /** The time to zoom around: the cursor if it is visible, otherwise the centre of the view. */
   get #middle(): number {
     const { fromMs, toMs } = this.#span;
     const at = this.#cursorMs;
@@ -84,7 +87,10 @@ export class Viewer {
     this.#change();
   }
 
-  /** Puts the cursor on what happened nearest to a moment, at the replica whose lane was meant. */
+  /**
+   * Moves the cursor to the operation or step nearest to a click. When zoomed in, only steps in the clicked
+   * replica's lane count.
+   */
   async #pick(atMs: number, y: number | null): Promise<void> {
     const called = y === null ? null : this.#calledNear(atMs, y);
     if (called !== null) {
@@ -104,7 +110,10 @@ export class Viewer {
     await this.#go(nearest?.atMs ?? atMs);
   }
 
-  /** When the operation was called whose point is there; null: there is none. */
+  /**
+   * Returns the call time of the operation plotted near this point of the latency chart, or null if there is
+   * none.
+   */
   #calledNear(atMs: number, y: number): number | null {
     const operations = this.#operations;
     const msPerPx = this.#width / this.#canvas.clientWidth;
@@ -177,7 +186,10 @@ export class Viewer {
     }
   }
 
-  /** What is there at once; the rest is drawn as soon as it is unpacked. */
+  /**
+   * Returns the visible messages and writes that are already decoded. Starts decoding the rest, and renders
+   * again when that is done.
+   */
   #nearSteps(): readonly Step[] {
     const { fromMs, toMs } = this.#span;
     const near = this.#near;

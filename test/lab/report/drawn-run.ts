@@ -3,7 +3,7 @@ import { RunPicture } from '../../../lab/report/picture.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
-/** Runs a scenario, and watches it. */
+/** Runs a scenario, and records it for the HTML report. */
 export async function drawnRun(text: string, seed = 1): Promise<DrawnRun> {
   const picture = new RunPicture();
   const result = await runScenario(parseScenario({ file: 'crash.yaml', text }), {

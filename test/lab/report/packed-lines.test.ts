@@ -9,7 +9,7 @@ const word = fc.oneof(
   fc.string(),
 );
 
-it('lines come back as they were, whatever numbers stand in them', () => {
+it('lines survive packing and unpacking, whatever numbers they contain', () => {
   const line = fc.array(word, { maxLength: 6 }).map((words) => words.join(''));
   fc.assert(
     fc.property(fc.array(line, { maxLength: 12 }), (lines) => {
@@ -18,7 +18,7 @@ it('lines come back as they were, whatever numbers stand in them', () => {
   );
 });
 
-it('lines that differ in their numbers alone have one pattern', () => {
+it('lines that differ only in their numbers share one pattern', () => {
   const { patterns, growth } = packLines(['n1 writes 1.99 of 2x7', 'n1 writes 1.100 of 2x9']);
   expect(patterns).toEqual([['n1 writes ', '.', ' of ', 'x', '']]);
   expect(growth).toEqual([

@@ -8,7 +8,7 @@ import { RunPicture } from '../../../lab/report/picture.ts';
 import { drawnRun } from './drawn-run.ts';
 import { passedRun, violatedRun } from './run-results.ts';
 
-/** What the page's script reads. */
+/** Decodes data embedded in the page, as the page's script does. */
 function heldIn<Content>(page: string, id: string): Content {
   const [, text = ''] = new RegExp(`<script type="text/plain" id="${id}">([^<]*)<`).exec(page) ?? [];
   return JSON.parse(inflateSync(Buffer.from(text, 'base64')).toString());
@@ -22,13 +22,13 @@ timeline:
   - {at: 2500ms, for: 1s, pause: one follower}
 `;
 
-describe('a run as a page', () => {
+describe('the HTML report of a run', () => {
   const crashed = drawnRun(crash);
 
-  it('holds for each replica when it led, was down and stood still, and every step', async () => {
+  it('records when each replica was leader, down or paused, and every step', async () => {
     const { result, picture } = await crashed;
     const page = formatPage([result], { result, picture });
-    const { lanes, operations, blocks, outage } = heldIn<Drawing>(page, 'drawing');
+    const { lanes, operations, blocks, outage } = heldIn<Drawing>(page, 'timeline');
     const [first] = result.leaders;
     const [fault, pause] = result.injections;
     const led = lanes.flatMap(({ replica, stretches }) =>
@@ -40,7 +40,7 @@ describe('a run as a page', () => {
     const down = lanes.flatMap(({ replica, stretches }) =>
       stretches.flatMap(({ role, fromMs, toMs }) => (role === 'down' ? [{ replica, fromMs, toMs }] : [])),
     );
-    // It opens its storage before it is up again.
+    // The replica counts as down until it has opened its storage, which is after the fault ends.
     expect(down).toEqual([{ replica: first?.replica, fromMs: fault?.atMs, toMs: expect.any(Number) }]);
     expect(down[0]?.toMs).toBeGreaterThan(fault?.healedAtMs ?? Number.NaN);
     const paused = lanes.find(({ replica }) => replica === pause?.on[0])?.troubles;
@@ -54,7 +54,7 @@ describe('a run as a page', () => {
     expect(elections).toHaveLength(result.leaders.length);
   });
 
-  it('holds when the disk of a replica was full, and when it hung', async () => {
+  it('records when the disk of a replica was full or hung', async () => {
     const { result, picture } = await drawnRun(`duration: 5s
 timeline:
   - {at: 500ms, for: 1s, disk: {on: n2, full: 48KiB}}
@@ -66,7 +66,7 @@ timeline:
     expect(troubles).toEqual(['n2: disk full', 'n3: disk hangs']);
   });
 
-  it('leaves out steps of a long run where little happened, and says how to print them', async () => {
+  it('omits steps that exceed the size limit, and gives the command that prints them', async () => {
     const { result, picture } = await crashed;
     const { drawing, blocks } = drawRun(result, picture, 0);
     expect(blocks.every((block) => block === null)).toBe(true);
@@ -74,7 +74,7 @@ timeline:
     expect(drawing.replay).toBe('kontiki replay crash.yaml --seed 1');
   });
 
-  it('draws a fault that was over at once as a moment, and one that was still there until the end', () => {
+  it('shows an instantaneous fault as a point in time, and an unhealed fault until the end of the run', () => {
     const fault = (atMs: number, healedAtMs: number | null, what: string) => ({
       atMs,
       healedAtMs,
@@ -88,14 +88,14 @@ timeline:
     ];
     const result = passedRun({ virtualMs: 100_000, injections });
     const page = formatPage([result], { result, picture: new RunPicture() });
-    expect(heldIn<Drawing>(page, 'drawing').faults.map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([
+    expect(heldIn<Drawing>(page, 'timeline').faults.map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([
       [1_000, 1_000],
       [2_000, 9_000],
       [50_000, 100_000],
     ]);
   });
 
-  it('keeps text as text, whatever stands in it', () => {
+  it('escapes HTML in the text of a result', () => {
     const evil = '</title></script><script>alert("1")</script>&amp;';
     const result = violatedRun({
       scenario: evil,
@@ -109,7 +109,7 @@ timeline:
     expect(page).toContain('&lt;script&gt;alert(&quot;1&quot;)&lt;/script&gt;&amp;amp;');
   });
 
-  it('has the table alone when no run was drawn, with those first that broke something', () => {
+  it('has only the table of runs, violated runs first, if no run was recorded', () => {
     const page = formatPage([passedRun(), violatedRun({ seed: 8 })], null);
     expect([...page.matchAll(/<tr><td>[^<]*<\/td><td>(\d)/g)].map(([, seed]) => seed)).toEqual(['8', '7']);
     expect(page).toContain('kontiki run scenarios/partition-leader.yaml --seed 8');

@@ -4,7 +4,7 @@ import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { observationOf, recorded } from '../../../lab/world/processes/observation-record.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
-it('a picture of processes is made of what they write down, and of nothing else', async () => {
+it('a recording identifies the leaders from only the partial observations that real processes report', async () => {
   const picture = new RunPicture({ seesAll: false });
   const result = await runScenario(parseScenario({ file: 'short.yaml', text: 'duration: 500ms\n' }), {
     seed: 1,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { formatCount, formatCounted, formatMoment, formatWall } from '../../../lab/report/quantities.ts';
 
-describe('quantities', () => {
+describe('formatting quantities', () => {
   it.each([
     [0, '0'],
     [999, '999'],
@@ -12,7 +12,7 @@ describe('quantities', () => {
     expect(formatCount(count)).toBe(text);
   });
 
-  it('are plural unless they are one', () => {
+  it('uses the plural unless the count is one', () => {
     expect([0, 1, 2000].map((count) => formatCounted(count, 'seed'))).toEqual([
       '0 seeds',
       '1 seed',
@@ -24,7 +24,7 @@ describe('quantities', () => {
     [0, '0.000 s'],
     [7, '0.007 s'],
     [65_432, '65.432 s'],
-  ])('moment %d is %s', (ms, text) => {
+  ])('virtual time %d is %s', (ms, text) => {
     expect(formatMoment(ms)).toBe(text);
   });
 

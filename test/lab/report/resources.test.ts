@@ -3,7 +3,7 @@ import { findGrowth, formatResources } from '../../../lab/report/resources.ts';
 
 const DAY_MS = 24 * 3600 * 1000;
 
-/** What three replicas tell in a day, every two seconds. */
+/** Returns a day of resource samples from three replicas, one every two seconds. */
 const day = (memoryAt: (part: number) => number) =>
   ['n1', 'n2', 'n3'].flatMap((replica) =>
     Array.from({ length: DAY_MS / 2_000 }, (_, at) => {
@@ -12,7 +12,7 @@ const day = (memoryAt: (part: number) => number) =>
     }),
   );
 
-it('in a short run each line has all replicas', () => {
+it('every row of the resource table has a sample for every replica, even in a short run', () => {
   const samples = ['n1', 'n2', 'n3'].flatMap((replica, at) =>
     [0, 2, 4, 6, 8, 10, 12].map((second) => ({
       replica,
@@ -27,11 +27,11 @@ it('in a short run each line has all replicas', () => {
   for (const line of lines) expect(line.match(/MB 40 fds/g)).toHaveLength(3);
 });
 
-it('a day fits in, and a replica that takes ever more is told from one that does not', () => {
+it('a day of samples can be formatted, and growing memory is distinguished from flat memory', () => {
   const flat = day(() => 1e8);
   expect(formatResources(flat).split('\n').at(-2)).toMatch(/^ {2}79200 s +100 MB 40 fds 1\.0 MB/);
   expect(findGrowth(flat)).toBeNull();
   expect(findGrowth(day((part) => 1e8 * (1 + 2 * part)))).toBe(
-    'n1 took 200 MB of memory in the second quarter, and 300 MB in the last',
+    'n1 used 200 MB of memory in the second quarter of the run, and 300 MB in the last',
   );
 });

@@ -1,6 +1,6 @@
 import type { RunResult } from '../../../lab/report/run-result.ts';
 
-/** A run in which nothing went wrong, to be changed where a test needs it. */
+/** Returns the result of a passed run, with the given fields overridden. */
 export function passedRun(changes: Partial<RunResult> = {}): RunResult {
   return {
     scenario: 'partition-leader',
@@ -37,7 +37,7 @@ export function passedRun(changes: Partial<RunResult> = {}): RunResult {
   };
 }
 
-/** The same run, found in violation of election safety. */
+/** Returns the result of a run that violated election safety. */
 export function violatedRun(changes: Partial<RunResult> = {}): RunResult {
   const { checkers } = passedRun();
   return passedRun({
@@ -57,7 +57,9 @@ export function violatedRun(changes: Partial<RunResult> = {}): RunResult {
   });
 }
 
-/** The same run, with more on one key than its checker can decide. */
+/**
+ * Returns the result of a run with too many operations on one key for the linearizability checker to decide.
+ */
 export function undecidedRun(changes: Partial<RunResult> = {}): RunResult {
   const { checkers } = passedRun();
   return passedRun({

@@ -6,21 +6,21 @@ const follower =
 const leader =
   'n1 leader term=3 votedFor=n1 leader=n1 log=6(1x1 2x4 3x1) commit=4 voters=n1,n2,n3 [n2 probe match=0 next=6 waiting]';
 
-it('tells what changed of a state, and what there is no more', () => {
+it('the changes between two states list the changed and the removed parts', () => {
   expect(newsOf(partsOf(follower), partsOf(leader))).toBe(
     'leader term=3 votedFor=n1 leader=n1 log=6(1x1 2x4 3x1) [n2 probe match=0 next=6 waiting] ' +
       'no more silent for 12.5 ms no more reads=2',
   );
 });
 
-it('a silence that goes on is no news', () => {
+it('the countdown of an ongoing "silent for" part is not reported as a change', () => {
   expect(newsOf(partsOf(follower), partsOf(follower.replace('12.5', '11')))).toBe('');
 });
 
 it.each([
   [follower, leader],
   [leader, follower],
-])('a state and its news make the next one', (before, now) => {
+])('applying the changes between two states to the first gives the second', (before, now) => {
   const next = changed(partsOf(before), newsOf(partsOf(before), partsOf(now)));
   expect(new Map([...next].sort())).toEqual(new Map([...partsOf(now)].sort()));
 });

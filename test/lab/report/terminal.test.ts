@@ -7,33 +7,33 @@ import { passedRun, undecidedRun, violatedRun } from './run-results.ts';
 
 const plain = style(false);
 
-describe('the verdict on one run', () => {
-  it('that passed', async () => {
+describe('the verdict for one run', () => {
+  it('summarizes a passed run', async () => {
     await expect(formatVerdict(passedRun(), plain)).toMatchFileSnapshot('golden/passed.txt');
   });
 
-  it('that found a violation gives it in one sentence, with the last steps before it', async () => {
+  it('shows a violation with the last steps before it', async () => {
     await expect(formatVerdict(violatedRun(), plain)).toMatchFileSnapshot('golden/violated.txt');
   });
 
-  it('without faults, leaders or a trace says so', async () => {
+  it('states that there were no faults, leaders or trace', async () => {
     const bare = violatedRun({
       injections: [],
       leaders: [],
       trace: [],
-      violation: { checker: 'unavailability', sentence: 'Nobody was ever elected.', atMs: 30_000 },
+      violation: { checker: 'unavailability', sentence: 'No leader was ever elected.', atMs: 30_000 },
     });
     await expect(formatVerdict(bare, plain)).toMatchFileSnapshot('golden/bare.txt');
   });
 
-  it('finds a fault in its file by the `at` that stands there', () => {
+  it('shows the `at` of each fault as written in the scenario file', () => {
     const fault = { atMs: 11_250, healedAtMs: null, what: 'crash: n2', on: ['n2'], writtenAtMs: 10_000 };
     expect(formatVerdict(passedRun({ injections: [fault] }), plain)).toContain(
       '11.250 s  crash: n2  (at: 10s)\n',
     );
   });
 
-  it('cuts a long list in the middle and says how much', () => {
+  it('omits the middle of a long list, and prints the number of omitted lines', () => {
     const leaders = Array.from({ length: 100 }, (_, i) => ({ atMs: i * 1000, replica: 'n1', term: i + 1 }));
     const text = formatVerdict(passedRun({ leaders }), plain);
     expect(text).toContain('in term 12\n');
@@ -43,7 +43,7 @@ describe('the verdict on one run', () => {
     expect(text).toContain('in term 89\n');
   });
 
-  it('in colour has the same words', () => {
+  it('has the same text with and without colour', () => {
     for (const run of [passedRun(), violatedRun()]) {
       const coloured = formatVerdict(run, style(true));
       expect(coloured).not.toBe(formatVerdict(run, plain));
@@ -57,52 +57,52 @@ describe('the verdict on one run', () => {
     ["it's.yaml", "kontiki run 'it'\\''s.yaml' --seed 7"],
     ['-a.yaml', 'kontiki run ./-a.yaml --seed 7'],
     ['$(x).yaml', "kontiki run '$(x).yaml' --seed 7"],
-  ])('of %s is replayed by %s', (file, command) => {
+  ])('quotes %s in the replay command %s', (file, command) => {
     expect(formatVerdict(passedRun({ file }), plain)).toContain(`${command}\n`);
   });
 });
 
-describe('the verdict on many runs', () => {
+describe('the verdict for many runs', () => {
   const runs = Array.from({ length: 200 }, (_, i) =>
     passedRun({ seed: i + 1, longestUnavailableMs: 900 + ((i * 37) % 200), wallMs: 300 }),
   );
 
-  it('that all passed', async () => {
+  it('summarizes runs that all passed', async () => {
     await expect(formatAggregate(runs, plain)).toMatchFileSnapshot('golden/aggregate-passed.txt');
   });
 
-  it('of which some did not gives the first violation in full', async () => {
+  it('shows the first violation in full', async () => {
     const mixed = runs.map((run) =>
       run.seed % 16 === 0 ? violatedRun({ ...run, ...broken(run.seed) }) : run,
     );
     await expect(formatAggregate(mixed, plain)).toMatchFileSnapshot('golden/aggregate-violated.txt');
   });
 
-  it('tells undecided seeds from violated ones, and gives the first violation in full', () => {
+  it('lists undecided and violated seeds separately, and shows the first violation in full', () => {
     const [one, two, three, four] = [1, 2, 3, 4].map((seed) => ({ seed }));
     const told = formatAggregate(
       [undecidedRun(one), violatedRun(two), passedRun(three), undecidedRun(four)],
       plain,
     );
     expect(told).toMatch(
-      /^VIOLATED .*\n {2}held +1 of 4 seeds\n {2}violated with +seed 2\n {2}undecided with +seeds 1, 4\n/,
+      /^VIOLATED .*\n {2}passed +1 of 4 seeds\n {2}violated with +seed 2\n {2}undecided with +seeds 1, 4\n/,
     );
     expect(told).toContain('\nThe first violation:\nVIOLATED  partition-leader  seed 2\n');
   });
 
-  it('of which none could be decided speaks of no violation', () => {
+  it('does not mention a violation if all runs are undecided', () => {
     const told = formatAggregate([undecidedRun({ seed: 1 }), undecidedRun({ seed: 2 })], plain);
-    expect(told).toMatch(/^UNDECIDED .*\n {2}held +0 of 2 seeds\n {2}undecided with +seeds 1, 2\n/);
+    expect(told).toMatch(/^UNDECIDED .*\n {2}passed +0 of 2 seeds\n {2}undecided with +seeds 1, 2\n/);
     expect(told).toContain('\nThe first undecided run:\nUNDECIDED  partition-leader  seed 1\n');
     expect(told).not.toMatch(/violat/i);
   });
 
-  it('that took no time at all has no speed', () => {
+  it('omits the speed if the runs took no wall time', () => {
     const instant = runs.slice(0, 2).map((run) => ({ ...run, wallMs: 0 }));
     expect(formatAggregate(instant, plain)).toContain('131 s of virtual time in 0 ms\n');
   });
 
-  it('on real processes says how to see it there, what was left out, and all that was kept', () => {
+  it('for real processes, shows the rerun command, the unsupported features and all kept folders', () => {
     const again = 'kontiki run a.yaml --seed 1 --world processes';
     const real = runs.slice(0, 2).map((run) => ({
       ...run,
@@ -112,13 +112,13 @@ describe('the verdict on many runs', () => {
       kept: `/tmp/run-${run.seed}`,
     }));
     const told = formatAggregate(real, plain);
-    expect(told).toContain(`the longest again    ${again}\n`);
+    expect(told).toContain(`rerun worst outage   ${again}\n`);
     expect(told.match(/several groups/g)).toHaveLength(1);
-    expect(told).toMatch(/kept in +\/tmp\/run-1\n +\/tmp\/run-2\n/);
+    expect(told).toMatch(/files kept in +\/tmp\/run-1\n +\/tmp\/run-2\n/);
     expect(told).toMatch(/ran +\d+ s of real time\n/);
   });
 
-  it('of which there are none is empty', () => {
+  it('is empty if there are no runs', () => {
     expect(formatAggregate([], plain)).toBe('');
   });
 

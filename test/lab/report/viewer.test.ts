@@ -25,11 +25,11 @@ function fileOf(drawn: DrawnRun): string {
   return file;
 }
 
-/** The colours of some places of the picture, each as the style of the page calls it. */
+/** Returns the colours at some points of the canvas, each named after its CSS variable. */
 async function coloursAt(page: Page, places: readonly (readonly [share: number, y: number])[]) {
   return page.evaluate<string[]>(`(() => {
     const canvas = document.querySelector('canvas');
-    // Read once: a browser complains of more.
+    // Read the pixels only once: the browser warns about repeated reads.
     const pixels = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
     const style = getComputedStyle(canvas);
     const names = ['leader', 'follower', 'fault-back', 'field', 'back'];
@@ -45,72 +45,81 @@ async function coloursAt(page: Page, places: readonly (readonly [share: number, 
   })()`);
 }
 
-itInBrowser('a partition is drawn: two leaders one after the other, the fault, and the gap', async (open) => {
-  partitioned ??= drawnRun(partition);
-  const drawn = await partitioned;
-  const { result, picture } = drawn;
-  const { drawing } = drawRun(result, picture);
-  const page = await open(fileOf(drawn));
-  await page.getByText('0.000 s to').waitFor();
+itInBrowser(
+  'the timeline renders a partition: two successive leaders, the fault, and the gap in throughput',
+  async (open) => {
+    partitioned ??= drawnRun(partition);
+    const drawn = await partitioned;
+    const { result, picture } = drawn;
+    const { drawing } = drawRun(result, picture);
+    const page = await open(fileOf(drawn));
+    await page.getByText('0.000 s to').waitFor();
 
-  const [first, second] = result.leaders;
-  const [fault] = result.injections;
-  const layout = layoutOf(drawing);
-  const place = (atMs: number, y: number) => [atMs / drawing.endMs, y] as const;
-  const laneOf = (replica = '') => {
-    const band = layout.lanes[drawing.lanes.findIndex((lane) => lane.replica === replica)];
-    // Below the words.
-    return band === undefined ? -1 : barOf(band, false).top + 6;
-  };
-  const before = (fault?.atMs ?? 0) - 200;
-  const after = (second?.atMs ?? 0) + 200;
-  const healed = fault?.healedAtMs ?? 0;
-  const { fromMs = 0, toMs = 0 } = drawing.outage ?? {};
-  const served = layout.throughput.top + layout.throughput.height - 3;
-  const expected = [
-    [place(before, laneOf(first?.replica)), 'leader'],
-    [place(before, laneOf(second?.replica)), 'follower'],
-    [place(after, laneOf(second?.replica)), 'leader'],
-    // The band of the fault.
-    [place(before, 4), 'nothing'],
-    [place(healed - 50, 4), 'fault-back'],
-    [place(healed + 50, 4), 'nothing'],
-    // What was served.
-    [place(fromMs - 150, served), 'leader'],
-    [place(toMs + 150, served), 'leader'],
-  ] as const;
-  const gap = place((fromMs + toMs) / 2, served);
-  const [inGap, ...colours] = await coloursAt(page, [gap, ...expected.map(([where]) => where)]);
-  expect(colours).toEqual(expected.map(([, colour]) => colour));
-  expect(inGap).not.toBe('leader');
-});
-
-itInBrowser('closer by, it says what messages said, and what a step changed; by keys alone', async (open) => {
-  partitioned ??= drawnRun(partition);
-  const drawn = await partitioned;
-  const second = drawn.result.leaders[1];
-  const page = await open(fileOf(drawn), { colorScheme: 'dark' });
-  await page.getByRole('button', { name: `${second?.replica} leads term ${second?.term}` }).press('Enter');
-  const moment = page.locator('#moment');
-  await moment.getByRole('heading', { name: `At ${((second?.atMs ?? 0) / 1000).toFixed(6)} s` }).waitFor();
-  expect(await moment.locator('mark').allTextContents()).toContain('leader');
-  expect(await moment.getByRole('listitem').allTextContents()).toContainEqual(
-    expect.stringMatching(/VoteResponse term=\d granted$/),
-  );
-  await page.locator('#run').focus();
-  const heading = await moment.getByRole('heading').textContent();
-  await page.keyboard.press('.');
-  await expect.poll(() => moment.getByRole('heading').textContent()).not.toBe(heading);
-  await page.keyboard.press(',');
-  await expect.poll(() => moment.getByRole('heading').textContent()).toBe(heading);
-  await page.keyboard.press('0');
-  await page.getByText('0.000 s to').waitFor();
-});
+    const [first, second] = result.leaders;
+    const [fault] = result.injections;
+    const layout = layoutOf(drawing);
+    const place = (atMs: number, y: number) => [atMs / drawing.endMs, y] as const;
+    const laneOf = (replica = '') => {
+      const band = layout.lanes[drawing.lanes.findIndex((lane) => lane.replica === replica)];
+      // Sample a row of the bar that has no label text.
+      return band === undefined ? -1 : barOf(band, false).top + 6;
+    };
+    const before = (fault?.atMs ?? 0) - 200;
+    const after = (second?.atMs ?? 0) + 200;
+    const healed = fault?.healedAtMs ?? 0;
+    const { fromMs = 0, toMs = 0 } = drawing.outage ?? {};
+    const served = layout.throughput.top + layout.throughput.height - 3;
+    const expected = [
+      [place(before, laneOf(first?.replica)), 'leader'],
+      [place(before, laneOf(second?.replica)), 'follower'],
+      [place(after, laneOf(second?.replica)), 'leader'],
+      // The row that shows the fault.
+      [place(before, 4), 'nothing'],
+      [place(healed - 50, 4), 'fault-back'],
+      [place(healed + 50, 4), 'nothing'],
+      // The throughput chart.
+      [place(fromMs - 150, served), 'leader'],
+      [place(toMs + 150, served), 'leader'],
+    ] as const;
+    const gap = place((fromMs + toMs) / 2, served);
+    const [inGap, ...colours] = await coloursAt(page, [gap, ...expected.map(([where]) => where)]);
+    expect(colours).toEqual(expected.map(([, colour]) => colour));
+    expect(inGap).not.toBe('leader');
+  },
+);
 
 itInBrowser(
-  'operations that have no order are drawn one below the other, as long as they took',
+  'the keyboard alone can zoom to an event, show its messages and state changes, and step through the run',
   async (open) => {
-    // The replicas were told that clocks differ by a tenth; one runs at a fifth of its speed, and reads what was.
+    partitioned ??= drawnRun(partition);
+    const drawn = await partitioned;
+    const second = drawn.result.leaders[1];
+    const page = await open(fileOf(drawn), { colorScheme: 'dark' });
+    await page
+      .getByRole('button', { name: `${second?.replica} elected in term ${second?.term}` })
+      .press('Enter');
+    const moment = page.locator('#moment');
+    await moment.getByRole('heading', { name: `At ${((second?.atMs ?? 0) / 1000).toFixed(6)} s` }).waitFor();
+    expect(await moment.locator('mark').allTextContents()).toContain('leader');
+    expect(await moment.getByRole('listitem').allTextContents()).toContainEqual(
+      expect.stringMatching(/VoteResponse term=\d granted$/),
+    );
+    await page.locator('#run').focus();
+    const heading = await moment.getByRole('heading').textContent();
+    await page.keyboard.press('.');
+    await expect.poll(() => moment.getByRole('heading').textContent()).not.toBe(heading);
+    await page.keyboard.press(',');
+    await expect.poll(() => moment.getByRole('heading').textContent()).toBe(heading);
+    await page.keyboard.press('0');
+    await page.getByText('0.000 s to').waitFor();
+  },
+);
+
+itInBrowser(
+  'the report lists the operations that are not linearizable, each with its time range',
+  async (open) => {
+    // The replicas assume at most 10% clock drift, but the leader's clock runs at a fifth of true speed, so
+    // it serves stale reads.
     const drawn = await drawnRun(`cluster: {clock-drift: 10%, election-timeout: 500ms..1s, heartbeat: 100ms}
 workload: {clients: 40, operations-per-second: 60, keys: 2, reads: lease, mix: {read: 3, write: 2}, timeout: 200ms}
 duration: 6s
