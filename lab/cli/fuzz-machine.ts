@@ -15,9 +15,9 @@ const TELL_MS = 100;
 /** `kontiki fuzz --machine`: runs `underFaults` on the user's state machine for the requested time. */
 export async function fuzzMachineCommand(
   written: FuzzArguments & { readonly machine: string },
-  machine: Machine,
+  env: Machine,
 ): Promise<ExitCode> {
-  const read = readFuzzRequest(written, Math.floor(machine.now() * 1000) % 1_000_000);
+  const read = readFuzzRequest(written, Math.floor(env.now() * 1000) % 1_000_000);
   const options = await load(written.machine);
   const mistakes = [
     ...(read.ok ? [] : read.mistakes),
@@ -30,21 +30,21 @@ export async function fuzzMachineCommand(
       ),
   ];
   if (!read.ok || typeof options === 'string' || mistakes.length > 0) {
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`);
+    env.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`);
     return exitCode.badInput;
   }
   const { timeMs, runs } = read.request;
   const seed = written.seed === undefined ? (options.seed ?? read.request.seed) : read.request.seed;
-  machine.complain(`fuzzing the state machine in ${written.machine}, seed ${seed}\n`);
-  const live = new LiveLine(machine);
-  const beganAt = machine.now();
+  env.complain(`fuzzing the state machine in ${written.machine}, seed ${seed}\n`);
+  const live = new LiveLine(env);
+  const beganAt = env.now();
   let started = 0;
   // Progress is printed periodically instead of on Ctrl-C. With a signal handler installed, Ctrl-C could not
   // kill a state machine that is stuck in an endless loop.
   const telling = setInterval(() => {
     live.update(
       () =>
-        `fuzzing for ${formatWall(machine.now() - beganAt)} so far, ${formatCount(started)} state machine instances created`,
+        `fuzzing for ${formatWall(env.now() - beganAt)} so far, ${formatCount(started)} state machine instances created`,
     );
   }, TELL_MS);
   try {
@@ -61,18 +61,18 @@ export async function fuzzMachineCommand(
       clearInterval(telling);
       live.clear();
     });
-    machine.print(
+    env.print(
       `passed: ${formatCount(sequences)} command sequences without a cluster, and ${formatCount(clusters)} clusters with ` +
         `${formatCount(commands)} commands and ${formatCount(faults)} faults\n`,
     );
     return exitCode.ok;
   } catch (error) {
     if (error instanceof InvalidOptions) {
-      machine.complain(`--machine ${written.machine}: ${error.mistakes.join('; ')}\nNothing was run.\n`);
+      env.complain(`--machine ${written.machine}: ${error.mistakes.join('; ')}\nNothing was run.\n`);
       return exitCode.badInput;
     }
     if (!(error instanceof StateMachineAtFault)) throw error;
-    machine.print(`${error.message}\n`);
+    env.print(`${error.message}\n`);
     return exitCode.violation;
   }
 }

@@ -18,12 +18,12 @@ export interface ParityArguments {
 
 /** `kontiki parity`: runs each scenario in the simulator and on real processes, and compares the results. */
 export async function parityCommand(
-  words: readonly string[],
+  positionals: readonly string[],
   { seed, longest, toxiproxy }: ParityArguments,
   machine: Machine,
   simulated: Runner,
 ): Promise<ExitCode> {
-  const read = readRunRequest({ words, seed, runs: undefined, json: undefined }, machine);
+  const read = readRunRequest({ positionals, seed, runs: undefined, json: undefined }, machine);
   const world = await chooseWorld(
     { world: 'processes', ...(toxiproxy === undefined ? {} : { toxiproxy }) },
     simulated,

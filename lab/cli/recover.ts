@@ -21,9 +21,9 @@ export interface RecoverArguments {
 export async function recoverCommand(written: RecoverArguments, machine: Machine): Promise<ExitCode> {
   const { directories: survivors, out, group, confirm } = written;
   const read = readMembers(written.member);
-  if ('mistakes' in read) {
+  if ('problems' in read) {
     machine.complain(
-      `${read.mistakes.join('\n')}\nNothing was created. See \`kontiki recover --help\` for usage.\n`,
+      `${read.problems.join('\n')}\nNothing was created. See \`kontiki recover --help\` for usage.\n`,
     );
     return exitCode.badInput;
   }

@@ -18,14 +18,14 @@ export interface RestoreArguments {
 export async function restoreCommand(written: RestoreArguments, machine: Machine): Promise<ExitCode> {
   const { backup, out, backend, shards } = written;
   const read = readMembers(written.member);
-  const mistakes = 'mistakes' in read ? [...read.mistakes] : [];
+  const problems = 'problems' in read ? [...read.problems] : [];
   if (backend !== 'files' && backend !== 'level') {
-    mistakes.push(`--backend: found ${JSON.stringify(backend)}, expected files or level`);
+    problems.push(`--backend: found ${JSON.stringify(backend)}, expected files or level`);
   }
-  if (!/^\d+$/.test(shards)) mistakes.push(`--shards: found ${JSON.stringify(shards)}, expected 1 to 64`);
-  if ('mistakes' in read || mistakes.length > 0) {
+  if (!/^\d+$/.test(shards)) problems.push(`--shards: found ${JSON.stringify(shards)}, expected 1 to 64`);
+  if ('problems' in read || problems.length > 0) {
     machine.complain(
-      `${mistakes.join('\n')}\nNothing was created. See \`kontiki restore --help\` for usage.\n`,
+      `${problems.join('\n')}\nNothing was created. See \`kontiki restore --help\` for usage.\n`,
     );
     return exitCode.badInput;
   }

@@ -9,7 +9,7 @@ import type { WorldArguments } from './world.ts';
 /** The command-line arguments of `kontiki run`, before validation. */
 export interface RunArguments extends WorldArguments {
   /** Scenario files and names, and any unknown options. */
-  readonly words: readonly string[];
+  readonly positionals: readonly string[];
   readonly seed: string | undefined;
   readonly runs: string | undefined;
   readonly json: string | undefined;
@@ -55,7 +55,7 @@ const OPTIONS = [
  * each.
  */
 export function readRunRequest(
-  { words, seed, runs, jobs, json, junit, report, world }: RunArguments,
+  { positionals, seed, runs, jobs, json, junit, report, world }: RunArguments,
   machine: Machine,
 ): { ok: true; request: RunRequest } | { ok: false; mistakes: readonly string[] } {
   const mistakes: string[] = [];
@@ -80,7 +80,7 @@ export function readRunRequest(
   }
 
   const scenarios: Scenario[] = [];
-  for (const [position, word] of words.entries()) {
+  for (const [position, word] of positionals.entries()) {
     if (isOption(word)) {
       mistakes.push(unknownOption(word));
       continue;
@@ -90,11 +90,11 @@ export function readRunRequest(
     if (scenario !== null) scenarios.push(scenario);
     // In `--sed 7`, the 7 is the value of an unknown option that was already reported. Do not report it as a
     // missing file.
-    const before = words[position - 1];
+    const before = positionals[position - 1];
     const isValue = before !== undefined && isOption(before) && !before.includes('=') && /^\d+$/.test(word);
     if (!isValue) mistakes.push(...wrong);
   }
-  if (words.length === 0)
+  if (positionals.length === 0)
     mistakes.push('found no scenario file, expected at least one file or a name from `kontiki list`');
 
   const outputs = [
@@ -109,7 +109,7 @@ export function readRunRequest(
   const files = outputs.flatMap(([option, path]) =>
     path === undefined
       ? []
-      : (ResultFile.prepare(option, path, { scenarios: words, machine, mistakes }) ?? []),
+      : (ResultFile.prepare(option, path, { scenarios: positionals, machine, mistakes }) ?? []),
   );
   if (mistakes.length > 0 || first === null || count === null || threads === null) {
     for (const file of files) file.abandon();

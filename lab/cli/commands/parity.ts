@@ -16,9 +16,9 @@ export function registerParity(cli: Cli): void {
       '\nExit codes:\n  0    the verdicts agree\n  1    a verdict differs\n  2    invalid input\n  3    the lab itself failed\n' +
         '  4    the machine was too busy for a comparison\n  130  interrupted',
     )
-    .action(async (words: string[], options: ParityArguments) => {
+    .action(async (positionals: string[], options: ParityArguments) => {
       const { parityCommand } = await import('../parity.ts');
       const simulated: Runner = async (...arguments_) => (await cli.loadRunner())(...arguments_);
-      cli.exitWith(await parityCommand(words, options, cli.machine, simulated));
+      cli.exitWith(await parityCommand(positionals, options, cli.machine, simulated));
     });
 }

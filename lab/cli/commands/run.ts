@@ -34,9 +34,9 @@ export function registerRun(cli: Cli): void {
     // Unknown options are passed on as positional arguments, so that they are reported together with all
     // other validation problems.
     .allowUnknownOption()
-    .action(async (words: string[], options: Omit<RunArguments, 'words'>) => {
+    .action(async (positionals: string[], options: Omit<RunArguments, 'positionals'>) => {
       const { runCommand } = await import('../run.ts');
       const lazily: Runner = async (...arguments_) => (await cli.loadRunner())(...arguments_);
-      cli.exitWith(await runCommand({ words, ...options }, cli.machine, lazily));
+      cli.exitWith(await runCommand({ positionals, ...options }, cli.machine, lazily));
     });
 }

@@ -37,8 +37,8 @@ function files(): { one: string; two: string; folder: string } {
   return { folder, one: write('one.yaml'), two: write('two.yaml') };
 }
 
-const written = (words: string[], options: Partial<RunArguments> = {}): RunArguments => ({
-  words,
+const written = (positionals: string[], options: Partial<RunArguments> = {}): RunArguments => ({
+  positionals,
   seed: undefined,
   runs: undefined,
   json: undefined,
