@@ -192,7 +192,10 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
       await instance.close();
     }
     const other = await lockedByAnother(directory);
-    expect(await reading(directory, 'verify', directory)).toMatchObject({ code: 2, err: /in use/ });
+    expect(await reading(directory, 'verify', directory)).toMatchObject({
+      code: 2,
+      err: expect.stringMatching(/in use/),
+    });
     other.kill('SIGKILL');
     await once(other, 'exit');
     expect((await reading(directory, 'verify', directory)).code).toBe(0);

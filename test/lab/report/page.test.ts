@@ -68,10 +68,28 @@ timeline:
 
   it('omits steps that exceed the size limit, and gives the command that prints them', async () => {
     const { result, picture } = await crashed;
+    const complete = drawRun(result, picture);
+    expect(complete.blocks.length).toBeGreaterThan(0);
+    expect(complete.blocks).not.toContain(null);
+    expect(complete.drawing.blocks.map(({ isKept }) => isKept)).toEqual(complete.blocks.map(() => true));
+
     const { drawing, blocks } = drawRun(result, picture, 0);
-    expect(blocks.every((block) => block === null)).toBe(true);
-    expect(drawing.blocks.every(({ isKept }) => !isKept)).toBe(true);
+    expect(blocks).toEqual(complete.blocks.map(() => null));
+    expect(drawing.blocks.map(({ isKept }) => isKept)).toEqual(complete.blocks.map(() => false));
     expect(drawing.replay).toBe('kontiki replay crash.yaml --seed 1');
+  });
+
+  it('keeps the steps around a fault, and omits the others, if only one block of steps fits', () => {
+    const picture = new RunPicture();
+    // One step per millisecond fills three blocks.
+    for (let atMs = 0; atMs < 60_000; atMs += 1) picture.observe({ atMs, replica: 'n1', kind: 'wiped' });
+    const injections = [{ atMs: 30_000, healedAtMs: 31_000, what: 'pause: n1', on: ['n1'] }];
+    const result = passedRun({ virtualMs: 60_000, injections, leaders: [] });
+    const sizes = drawRun(result, picture).blocks.map((block) => block?.bytes.length ?? 0);
+
+    const { drawing, blocks } = drawRun(result, picture, Math.max(...sizes));
+    expect(blocks.map((block) => block !== null)).toEqual([false, true, false]);
+    expect(drawing.blocks.map(({ isKept }) => isKept)).toEqual([false, true, false]);
   });
 
   it('shows an instantaneous fault as a point in time, and an unhealed fault until the end of the run', () => {

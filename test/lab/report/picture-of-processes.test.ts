@@ -16,5 +16,6 @@ it('a recording identifies the leaders from only the partial observations that r
   const led = picture
     .lanesUntil(result.virtualMs)
     .flatMap(({ replica, stretches }) => (stretches.some(({ role }) => role === 'leader') ? [replica] : []));
+  expect(led).toHaveLength(1);
   expect(led).toEqual(result.leaders.map(({ replica }) => replica));
 });
