@@ -78,7 +78,7 @@ it.each([
   expect(errors[0]).toMatchObject({
     code: 'KONTIKI_STORAGE_REFUSED',
     reason: 'wrong-options',
-    message: expect.stringMatching(/serves group countres, .* also contains the log of counters/),
+    message: expect.stringMatching(/serves group countres and .* also contains the log of counters/),
   });
   await nodes.close();
 
