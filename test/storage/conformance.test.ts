@@ -16,9 +16,9 @@ const shardsOf = { none: 1, gzip: 3, zstd: 2 } as const;
 
 for (const backend of ['files', 'level'] as const) {
   for (const codec of ['none', 'gzip', 'zstd'] as const) {
-    if (codec === 'zstd' && !zstdIsHere) continue;
+    const hooks = { describe: describe.skipIf(codec === 'zstd' && !zstdIsHere), it };
     const shards = shardsOf[codec];
-    storageConformance({ describe, it }, `${backend}, ${codec}, ${shards} shards`, async () => {
+    storageConformance(hooks, `${backend}, ${codec}, ${shards} shards`, async () => {
       const directory = await mkdtemp(join(tmpdir(), 'kontiki-conformance-'));
       return {
         storage: () => fileStorage({ directory, backend, codec, shards }),

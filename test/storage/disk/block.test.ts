@@ -18,8 +18,6 @@ import { Compression } from '../../../src/storage/disk/compression.ts';
 const work = nodeWork();
 const seed = 12345;
 
-const codecsHere: readonly CodecName[] = work.zstd === null ? ['none', 'gzip'] : ['none', 'gzip', 'zstd'];
-
 async function sealWith(content: BlockContent, codec: CodecName): Promise<SealedBlock> {
   const { entries, ...place } = content;
   const compress = new Compression(codec, work).of(place.group);
@@ -93,42 +91,44 @@ const sample: BlockContent = {
   commitOffset: 0,
 };
 
-describe.each(codecsHere)('a block with codec %s', (codec) => {
-  it('decodes to the header fields and entries it was built from', async () => {
-    await fc.assert(
-      fc.asyncProperty(content, async (given) => {
-        const { bytes, header } = await sealWith(given, codec);
-        const parsed = parseHeader(bytes, seed);
-        const { entries, ...named } = given;
-        expect(parsed).toMatchObject({ valid: true, header: { ...named, entryCount: entries.length } });
-        expect(parsed.valid ? parsed.header : null).toEqual(header);
-        expect(await unseal(bytes)).toEqual(entries);
-      }),
-      { numRuns: 150 },
-    );
-  });
+for (const codec of ['none', 'gzip', 'zstd'] as const) {
+  describe.skipIf(codec === 'zstd' && work.zstd === null)(`a block with codec ${codec}`, () => {
+    it('decodes to the header fields and entries it was built from', async () => {
+      await fc.assert(
+        fc.asyncProperty(content, async (given) => {
+          const { bytes, header } = await sealWith(given, codec);
+          const parsed = parseHeader(bytes, seed);
+          const { entries, ...named } = given;
+          expect(parsed).toMatchObject({ valid: true, header: { ...named, entryCount: entries.length } });
+          expect(parsed.valid ? parsed.header : null).toEqual(header);
+          expect(await unseal(bytes)).toEqual(entries);
+        }),
+        { numRuns: 150 },
+      );
+    });
 
-  it('fails verification when any one bit is flipped', async () => {
-    const { bytes } = await sealWith(sample, codec);
-    for (let at = 0; at < bytes.length * 8; at += 1) {
-      const flipped = Buffer.from(bytes);
-      flipped.writeUInt8(flipped.readUInt8(at >> 3) ^ (1 << (at & 7)), at >> 3);
-      expect(await unseal(flipped), `bit ${at}`).toBeNull();
-    }
-  });
+    it('fails verification when any one bit is flipped', async () => {
+      const { bytes } = await sealWith(sample, codec);
+      for (let at = 0; at < bytes.length * 8; at += 1) {
+        const flipped = Buffer.from(bytes);
+        flipped.writeUInt8(flipped.readUInt8(at >> 3) ^ (1 << (at & 7)), at >> 3);
+        expect(await unseal(flipped), `bit ${at}`).toBeNull();
+      }
+    });
 
-  it('fails verification when truncated at any length', async () => {
-    const { bytes } = await sealWith(sample, codec);
-    for (let length = 0; length < bytes.length; length += 1) {
-      expect(await unseal(bytes.subarray(0, length)), `${length} bytes`).toBeNull();
-    }
-  });
+    it('fails verification when truncated at any length', async () => {
+      const { bytes } = await sealWith(sample, codec);
+      for (let length = 0; length < bytes.length; length += 1) {
+        expect(await unseal(bytes.subarray(0, length)), `${length} bytes`).toBeNull();
+      }
+    });
 
-  it('fails verification with the checksum seed of another storage', async () => {
-    const { bytes } = await sealWith(sample, codec);
-    expect(await unseal(bytes, seed + 1)).toBeNull();
+    it('fails verification with the checksum seed of another storage', async () => {
+      const { bytes } = await sealWith(sample, codec);
+      expect(await unseal(bytes, seed + 1)).toBeNull();
+    });
   });
-});
+}
 
 describe('a block', () => {
   it('records the term runs of its entries, and whether one of them is a configuration', () => {

@@ -6,6 +6,7 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import {
   type BlockContent,
   bodyIsIntact,
+  type CompressBody,
   packCompressed,
   readEntries,
   type SealedBlock,
@@ -113,33 +114,45 @@ describe('a zstd block', () => {
     commitOffset: 0,
     entries,
   };
-  /** Where this Node has no zstd, another format stands in its place. */
-  const withZstd: Work = { gzip: machine.gzip, zstd: machine.zstd ?? machine.gzip };
+  /** The block body of `entries`, as compressed by the zstd of Node 22. */
+  const recordedFrame = Buffer.from(
+    'KLUv/WSNEr0BAOQCAIgTAAB7InR5cGUiOiJvcmRlci5wbGFjZWQiLCJjdXN0b21lciI6ImMtMTcifQEA5hrWqzIFY4wh',
+    'base64',
+  );
+  const withoutZstd: Work = { gzip: machine.gzip, zstd: null };
+  /** The first four bytes of every zstd frame (RFC 8878). */
+  const zstdMagic = '28b52ffd';
+  const itWithZstd = it.skipIf(machine.zstd === null);
 
-  async function sealed(): Promise<SealedBlock> {
-    const compress = new Compression('zstd', withZstd).of('a');
+  async function sealed(compress: CompressBody | null): Promise<SealedBlock> {
     if (compress === null) throw new Error('compression is disabled');
     const { entries: _, ...place } = content;
     return seal(place, await packCompressed('a', entries, compress), seed);
   }
 
-  it('is read where there is zstd', async () => {
-    const { header, bytes } = await sealed();
+  itWithZstd('is written as a zstd frame and read back (needs a Node with zstd)', async () => {
+    const { header, bytes } = await sealed(new Compression('zstd', machine).of('a'));
     expect(header.codec).toBe('zstd');
-    expect(await readEntries(header, bytes, withZstd)).toEqual(entries);
+    expect(header.bodyLength).toBeLessThan(header.rawLength / 10);
+    expect(bytes.subarray(-header.bodyLength).toString('hex', 0, 4)).toBe(zstdMagic);
+    expect(await readEntries(header, bytes, machine)).toEqual(entries);
   });
 
-  it('is whole where there is none, and its reader is told what it needs', async () => {
-    const { header, bytes } = await sealed();
+  itWithZstd('is decoded from a recorded zstd frame (needs a Node with zstd)', async () => {
+    const { header, bytes } = await sealed(async () => ({ codec: 'zstd', body: recordedFrame }));
+    expect(await readEntries(header, bytes, machine)).toEqual(entries);
+  });
+
+  it('is intact on a platform without zstd, where reading it names the required Node versions', async () => {
+    const { header, bytes } = await sealed(async () => ({ codec: 'zstd', body: recordedFrame }));
     expect(bodyIsIntact(header, bytes)).toBe(true);
-    const reading = readEntries(header, bytes, { gzip: machine.gzip, zstd: null });
-    await expect(reading).rejects.toThrow(
+    await expect(readEntries(header, bytes, withoutZstd)).rejects.toThrow(
       'compressed with zstd, which needs Node 22.15, 23.8, or 24 and later',
     );
   });
 
-  it('is not made where there is none', () => {
-    expect(() => new Compression('zstd', { gzip: machine.gzip, zstd: null })).toThrow(
+  it('cannot be written on a platform without zstd', () => {
+    expect(() => new Compression('zstd', withoutZstd)).toThrow(
       'the zstd codec is not available on this platform',
     );
   });

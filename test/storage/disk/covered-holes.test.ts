@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { LogStorage, StorageInstance } from '../../../src/storage/contract.ts';
+import { StorageFailed } from '../../../src/storage/errors.ts';
 import { type BackendName, Machine } from './machine.ts';
 
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
@@ -185,7 +186,7 @@ it('a hole covered by a snapshot is also reported when the log is reopened withi
       const snapshot = await instance.snapshots('a').latest();
       const before = await instance.openLog('a', { snapshot });
       machine.strikeLive(textOf(3));
-      await expect(indexesOf(before, 3, 3)).rejects.toThrow();
+      await expect(indexesOf(before, 3, 3)).rejects.toThrow(StorageFailed);
       await instance.closeLog?.('a');
 
       const log = await instance.openLog('a', { snapshot });

@@ -54,6 +54,16 @@ async function killAfter(child: ChildProcess, acknowledgements: number): Promise
   return acknowledged;
 }
 
+/** Asserts that a writer prints nothing but its refusal to open the locked directory. */
+async function expectRefused(writer: Pick<ChildProcess, 'stdout'>): Promise<void> {
+  const printed: string[] = [];
+  for await (const line of lines(writer)) {
+    expect(line).toBe('failed in-use');
+    printed.push(line);
+  }
+  expect(printed).toHaveLength(1);
+}
+
 describe.each([
   ['files', 'none'],
   ['files', 'gzip'],
@@ -63,6 +73,7 @@ describe.each([
     const acknowledged = new Map<number, string>();
     for (let kill = 1; kill <= KILLS; kill += 1) {
       const told = await killAfter(start(backend, codec), 100 + 37 * kill);
+      expect(told.size).toBeGreaterThanOrEqual(100 + 37 * kill);
       for (const [index, payload] of told) acknowledged.set(index, payload);
       const instance = await fileStorage({ directory, backend, codec }).open({ id: 'n1' });
       expect(instance.identity.boot).toBe(2 * kill);
@@ -83,7 +94,7 @@ describe.each([
 
   it('is refused while another process holds the directory, and the lock is released when the holder is killed', async () => {
     const instance = await fileStorage({ directory, backend, codec }).open({ id: 'n1' });
-    for await (const line of lines(start(backend, codec))) expect(line).toBe('failed in-use');
+    await expectRefused(start(backend, codec));
     await instance.close();
 
     const holder = start(backend, codec);
@@ -100,14 +111,10 @@ describe.each([
 // POSIX releases a process's lock when it closes any descriptor of the file. Only Linux offers a way around
 // that.
 describe.runIf(process.platform === 'linux')('a directory stays locked', () => {
-  const refused = async (opener: Pick<ChildProcess, 'stdout'>): Promise<void> => {
-    for await (const line of lines(opener)) expect(line).toBe('failed in-use');
-  };
-
   it('when the process that holds it copies it', async () => {
     const instance = await fileStorage({ directory }).open({ id: 'n1' });
     await cp(directory, `${directory}.copy`, { recursive: true });
-    await refused(start('files', 'none'));
+    await expectRefused(start('files', 'none'));
     // The copy is not locked.
     await (await fileStorage({ directory: `${directory}.copy` }).open({ id: 'n1' })).close();
     await instance.close();
@@ -115,8 +122,8 @@ describe.runIf(process.platform === 'linux')('a directory stays locked', () => {
 
   it('when another thread of the holding process tries to open it', async () => {
     const instance = await fileStorage({ directory }).open({ id: 'n1' });
-    await refused(new Worker(WRITER, { argv: [directory, 'files', 'none'], stdout: true }));
-    await refused(start('files', 'none'));
+    await expectRefused(new Worker(WRITER, { argv: [directory, 'files', 'none'], stdout: true }));
+    await expectRefused(start('files', 'none'));
     await instance.close();
   });
 });

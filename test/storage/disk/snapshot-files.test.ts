@@ -160,7 +160,9 @@ describe('a snapshot on disk', () => {
     const disk = await written();
     const snapshots = snapshotsOn(disk);
     const indexes = (): number[] => namesOn(disk).map((name) => Number(name.slice(0, 16)));
-    await expect(snapshots.write(at(3), chunksAt(3), { size: 1, digest: '' })).rejects.toThrow();
+    await expect(snapshots.write(at(3), chunksAt(3), { size: 1, digest: '' })).rejects.toThrow(
+      SnapshotMismatch,
+    );
     expect(indexes()).toEqual([1, 2]);
     await snapshots.write(at(5), chunksAt(5));
     expect(indexes()).toEqual([1, 5]);
