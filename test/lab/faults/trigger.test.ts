@@ -1,25 +1,33 @@
 import { expect, it } from 'vitest';
+import type { WorldObservation } from '../../../lab/checkers/checker.ts';
 import { about } from '../../../lab/faults/trigger.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
-const run = (timeline: string) =>
+const run = (timeline: string, observe?: (observation: WorldObservation) => void) =>
   runScenario(
     parseScenario({
       file: 'trigger.yaml',
       text: `duration: 12s\ncluster: {snapshots: {entries: 60, keep-entries: 10, chunk: 512B}}\ntimeline:\n${timeline}`,
     }),
-    { seed: 2 },
+    { seed: 2, observe },
   );
 
 it('a fault triggered by snapshot-received is injected into the replica that has just stored the snapshot', async () => {
+  const received: { replica: string; atMs: number }[] = [];
   const { violation, injections } = await run(
     '  - {at: 1s, for: 3s, crash: n3}\n' +
       '  - {at: 2s, for: 1s, when: snapshot-received, crash: {on: it, power: true}}\n',
+    (world) => {
+      if (world.kind !== 'replica' || world.observation.kind !== 'snapshot-stored') return;
+      if (world.observation.origin === 'received')
+        received.push({ replica: world.replica, atMs: world.atMs });
+    },
   );
   expect(violation).toBeNull();
   expect(injections.map(({ what }) => what)).toEqual(['crash: n3', 'power cut: n3']);
-  expect(injections[1]?.atMs).toBeGreaterThan(injections[0]?.healedAtMs ?? 0);
+  expect(injections[1]?.atMs).toBeGreaterThan(injections[0]?.healedAtMs ?? Number.POSITIVE_INFINITY);
+  expect(received[0]).toEqual({ replica: 'n3', atMs: injections[1]?.atMs });
 });
 
 it('a fault triggered by leader-elected partitions the new leader at the moment it is elected', async () => {
@@ -29,17 +37,22 @@ it('a fault triggered by leader-elected partitions the new leader at the moment 
   );
   expect(violation).toBeNull();
   const struck = injections.filter(({ what }) => what.startsWith('partition'));
-  expect(struck.length).toBeGreaterThan(0);
+  expect(struck).toHaveLength(1);
   expect(struck[0]?.on).toEqual([leaders[1]?.replica]);
   expect(struck[0]?.atMs).toBe(leaders[1]?.atMs);
 });
 
 it('a fault whose trigger never occurs is reported, and the run finishes without it', async () => {
-  const { violation, virtualMs } = await run('  - {at: 1s, when: log-truncated, crash: it}\n');
+  const { violation, virtualMs, injections, operations } = await run(
+    '  - {at: 1s, when: log-truncated, crash: it}\n',
+  );
   expect(violation).toMatchObject({
     undecided: true,
     sentence: expect.stringMatching(/the fault on line 4 was never injected: log-truncated did not happen$/),
   });
+  expect(injections).toEqual([]);
+  expect(operations.acknowledged).toBeGreaterThan(100);
+  expect(virtualMs).toBeGreaterThanOrEqual(12_000);
   expect(virtualMs).toBeLessThan(20_000);
 });
 
@@ -52,10 +65,19 @@ it('the selector `it` is replaced by the triggering replica in every field that 
     from: { kind: 'leader' },
     direction: 'both',
   } as const;
-  expect(about(fault, 'n2')).toEqual({ ...fault, on: { kind: 'ids', ids: ['n2'] } });
-  const wish = { add: [], addLearners: [], promote: [], replace: [], demote: null, remove: it };
-  expect(about({ kind: 'membership', ...wish }, 'n2')).toMatchObject({
-    remove: { ids: ['n2'] },
+  const n2 = { kind: 'ids', ids: ['n2'] } as const;
+  expect(about(fault, 'n2')).toEqual({ ...fault, on: n2 });
+  expect(about({ ...fault, on: fault.from, from: it }, 'n2')).toEqual({ ...fault, on: fault.from, from: n2 });
+  const change = {
+    kind: 'membership',
+    add: [],
+    addLearners: [],
+    promote: [],
+    replace: [],
     demote: null,
-  });
+    remove: null,
+  } as const;
+  for (const field of ['demote', 'remove', 'update']) {
+    expect(about({ ...change, [field]: it }, 'n2')).toEqual({ ...change, [field]: n2 });
+  }
 });

@@ -113,7 +113,7 @@ export class IdentityWorld {
     });
     await this.until('the last operation to end', () => drained);
     await this.until('agreement', () => allAgree(this.cluster));
-    this.checked.finish();
+    expect(this.checked.finish()).toBe(null);
     this.#requireSound();
     expect(this.clusterIds.size).toBe(1);
   }

@@ -23,6 +23,7 @@ describe('the load that the clients generate', () => {
       for (const one of operations) counts.set(of(one), (counts.get(of(one)) ?? 0) + 1);
       return counts;
     };
+    expect([...share(({ client }) => client).keys()].sort()).toEqual([0, 1, 2, 3]);
     expect([...share(({ client }) => client).values()].every((count) => count > 400)).toBe(true);
     expect([...share(({ call }) => call.key).keys()].sort()).toEqual(['k1', 'k2', 'k3']);
     const kinds = share(({ call }) => call.kind);
@@ -113,6 +114,7 @@ describe('an overload', () => {
       afterMs: 2,
       error: new Overloaded('uncommitted-bytes', 'full'),
     }));
+    expect(guests.length).toBeGreaterThan(450);
     expect(guests.every(({ outcome }) => outcome?.kind === 'failed' && outcome.error === 'Overloaded')).toBe(
       true,
     );
@@ -136,6 +138,7 @@ describe('an overload', () => {
 
   test('has its operations acknowledged like any others, and writes no value twice', async () => {
     const { guests } = await played(() => ({ afterMs: 2 }));
+    expect(guests.length).toBeGreaterThan(450);
     expect(guests.every(({ outcome }) => outcome?.kind === 'ok')).toBe(true);
     const values = guests.map(({ call }) => (call.kind === 'write' ? call.value : 0));
     expect(new Set(values).size).toBe(values.length);
@@ -283,6 +286,7 @@ describe('one client', () => {
     world.clients.start();
     await world.run(3000);
     const firstAtLeader = world.attempts.findIndex(({ replica }) => replica === 'n2');
+    expect(world.attempts.slice(firstAtLeader).length).toBeGreaterThan(20);
     expect(world.attempts.slice(firstAtLeader).every(({ replica }) => replica === 'n2')).toBe(true);
   });
 

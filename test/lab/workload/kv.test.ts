@@ -149,16 +149,25 @@ test('a snapshot captures the state at the time of the call, and its bytes do no
 });
 
 test.each([
-  ['empty input', ''],
-  ['a snapshot with a missing key', '{"appliedIndex":1,"high":1,"low":1,"keys":2}\n["a",1]\n'],
-  ['a snapshot with a truncated line', '{"appliedIndex":1,"high":1,"low":1,"keys":1}\n["a",1]'],
+  ['empty input', '', /JSON/],
+  [
+    'a snapshot with a missing key',
+    '{"appliedIndex":1,"high":1,"low":1,"keys":2}\n["a",1]\n',
+    /^invalid snapshot/,
+  ],
+  [
+    'a snapshot with a truncated line',
+    '{"appliedIndex":1,"high":1,"low":1,"keys":1}\n["a",1]',
+    /^invalid snapshot/,
+  ],
   [
     'a snapshot with a value that is not a number',
     '{"appliedIndex":1,"high":1,"low":1,"keys":1}\n["a","1"]\n',
+    /^invalid key-value pair/,
   ],
-])('restoring %s fails, and leaves the map unchanged', async (_name, text) => {
+])('restoring %s fails, and leaves the map unchanged', async (_name, text, message) => {
   const machine = machineAfter([{ kind: 'write', key: 'a', value: 7 }]);
-  await expect(machine.restore(piecesOf(Buffer.from(text), 10))).rejects.toThrow();
+  await expect(machine.restore(piecesOf(Buffer.from(text), 10))).rejects.toThrow(message);
   expect(machine.query({ kind: 'read', key: 'a' })).toEqual({ kind: 'read', value: 7 });
 });
 

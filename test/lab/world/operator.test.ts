@@ -89,10 +89,21 @@ describe('the operator', () => {
     expect([world.asked.length, world.late, world.overAtMs()]).toEqual([3, [], 200]);
   });
 
-  it('retries when a request gets no response in time', async () => {
-    const world = await operate([() => new Promise(() => {}), async () => world.become()]);
+  it('retries when a request gets no response in time, and ignores the late response', async () => {
+    let respondLate: (answer: Configuration) => void = () => expect.unreachable();
+    const world = await operate([
+      () =>
+        new Promise((resolve) => {
+          respondLate = resolve;
+        }),
+      async () => {
+        // This answer lacks the change, so the operator would report it as wrong if it did not ignore it.
+        respondLate(three);
+        return world.become();
+      },
+    ]);
     await world.run();
-    expect([world.asked.length, world.overAtMs()]).toEqual([2, 5_100]);
+    expect([world.asked.length, world.wrong, world.overAtMs()]).toEqual([2, [], 5_100]);
   });
 
   it('does not repeat a change of unknown outcome if the configuration shows that it was applied', async () => {
@@ -132,8 +143,8 @@ describe('the operator', () => {
   it('reports a wrong answer if the leader refuses a valid change for a permanent reason', async () => {
     const failed = (): Promise<never> => Promise.reject(new RangeError('no such thing'));
     for (const [answer, said] of [
-      [refused('retired'), 'the membership is not changed: retired'],
-      [refused('already-member'), 'the membership is not changed: already-member'],
+      [refused('retired'), 'membership change refused: retired'],
+      [refused('already-member'), 'membership change refused: already-member'],
       [failed, 'no such thing'],
     ] as const) {
       const world = await operate([answer, async () => world.become()]);
@@ -154,7 +165,7 @@ describe('the operator', () => {
     expect(await saidAfter(unknown)).toEqual([3, []]);
     expect(await saidAfter(aborted)).toEqual([
       2,
-      ['the operator asked to add n4, and n1 answered: the membership is not changed: already-member'],
+      ['the operator asked to add n4, and n1 answered: membership change refused: already-member'],
     ]);
   });
 
@@ -183,7 +194,7 @@ describe('the operator', () => {
     const world = await operate(refusing, 500);
     await world.run();
     expect(world.late).toEqual([
-      'the membership change (add n4) requested at 0 ms did not complete within 500 ms: n1 answered: the membership is not changed: term-not-committed',
+      'the membership change (add n4) requested at 0 ms did not complete within 500 ms: n1 answered: membership change refused: term-not-committed',
     ]);
     expect([world.asked.length, world.overAtMs()]).toEqual([5, 500]);
   });

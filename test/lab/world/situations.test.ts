@@ -81,6 +81,7 @@ it('each leadership transfer to a follower results in a new leader', async () =>
   );
   expect(violation).toBeNull();
   expect(leaders).toHaveLength(7);
+  expect(leaders.filter(({ replica }, at) => replica === leaders[at - 1]?.replica)).toEqual([]);
 });
 
 it("the operator's changes to member metadata complete", async () => {
@@ -97,14 +98,19 @@ it("the operator's changes to member metadata complete", async () => {
   ]);
 });
 
-it('a slow state machine delays every write by at least its latency', async () => {
+it('a slow state machine delays every write by its latency, and reads wait for it too', async () => {
   const { operations } = await played(
     'cluster: {apply-latency: 30ms}\nworkload: {operations-per-second: 20, reads-at: each}',
   );
   const writes = operations.flatMap(({ call, calledAtMs, outcome }) =>
     call.kind !== 'read' && outcome?.kind === 'ok' ? [outcome.atMs - calledAtMs] : [],
   );
+  expect(writes.length).toBeGreaterThan(50);
   expect(Math.min(...writes)).toBeGreaterThan(30);
+  const reads = operations.flatMap(({ call, calledAtMs, outcome }) =>
+    call.kind === 'read' && outcome?.kind === 'ok' ? [outcome.atMs - calledAtMs] : [],
+  );
+  expect(Math.max(...reads)).toBeGreaterThan(25);
 });
 
 it.each([

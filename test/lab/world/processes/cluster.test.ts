@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { RunResult } from '../../../../lab/report/run-result.ts';
+import { beganAt } from '../../../../lab/world/processes/process-age.ts';
 import { temporaryFolder } from '../../cli/test-machine.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/cli/kontiki.js');
@@ -80,14 +81,22 @@ it('the log size limit is also checked for replicas that run another build', asy
   }
 });
 
-it("the run's directory is removed after the runner is killed", async () => {
+it("the replica processes and the run's directory are removed after the runner is killed", async () => {
   const folder = temporaryFolder();
   const runner = started(folder);
-  // Wait until a replica has created its record file.
-  const records = () => left(folder).flatMap((run) => readdirSync(join(folder, run, 'n1')));
-  await expect
-    .poll(() => left(folder).length > 0 && records().includes('record-1'), { timeout: 30_000 })
-    .toBe(true);
+  // Every line of a replica's log contains its pid.
+  const pids = () =>
+    left(folder).flatMap((run) =>
+      ['n1', 'n2', 'n3'].flatMap((id) => {
+        const pid = /"pid":(\d+),/.exec(readFileSync(join(folder, run, id, 'log'), 'utf8'))?.[1];
+        return pid === undefined ? [] : [Number(pid)];
+      }),
+    );
+  await expect.poll(pids, { timeout: 30_000 }).toHaveLength(3);
+  const replicas = pids();
+  const alive = () => replicas.filter((pid) => beganAt(pid) !== null);
+  expect(alive()).toEqual(replicas);
   runner.kill('SIGKILL');
+  await expect.poll(alive, { timeout: 30_000 }).toEqual([]);
   await expect.poll(() => left(folder), { timeout: 30_000 }).toEqual([]);
 });

@@ -55,7 +55,7 @@ describe('a full disk', () => {
       expect(await codeOf(file.write(2, bytes('12')))).toBe('ENOSPC');
       expect(text(await file.read(0, 9))).toBe('xy1');
       expect(await codeOf(file.truncate(4))).toBe('ENOSPC');
-      expect(await codeOf(disk.open('/g', { create: true }))).not.toBe('ENOSPC');
+      expect(await codeOf(disk.open('/g', { create: true }))).toBe('resolved');
     });
   });
 

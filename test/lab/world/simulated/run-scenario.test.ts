@@ -188,12 +188,13 @@ describe('a simulated cluster under faults', () => {
 });
 
 describe('a scenario run', () => {
-  it('reports an outage that exceeds unavailable-at-most', async () => {
+  it('reports an outage that exceeds unavailable-at-most, with a trace of the last steps', async () => {
     const tight = scenario(
       'timeline: [{at: 3s, for: 4s, partition: leader}]\nexpect: {unavailable-at-most: 20ms}',
     );
-    const { violation } = await runScenario(tight, { seed: 1 });
+    const { violation, trace } = await runScenario(tight, { seed: 1 });
     expect(violation?.checker).toBe('unavailable-at-most');
+    expect(trace.length).toBeGreaterThan(20);
     expect(violation?.sentence).toMatch(/clients waited \d+.* ms with nothing acknowledged.*at most 20 ms/);
   });
 
@@ -203,16 +204,16 @@ describe('a scenario run', () => {
     );
     const { violation, trace, injections } = await runScenario(tight, { seed: 1 });
     expect(violation?.checker).toBe('new-leader-within');
-    const struckAt = injections[0]?.atMs ?? 0;
-    expect(struckAt).toBeGreaterThan(3000);
+    const injectedAt = injections[0]?.atMs ?? 0;
+    expect(injectedAt).toBeGreaterThan(3000);
     expect(violation?.sentence).toBe(
-      `n1, leader of term 2, was taken away at ${struckAt} ms, and within 5 ms none of n2, n3 led a later term`,
+      `n1, leader of term 2, was taken away at ${injectedAt} ms, and within 5 ms none of n2, n3 led a later term`,
     );
-    expect(violation?.atMs).toBe(struckAt + 5);
+    expect(violation?.atMs).toBe(injectedAt + 5);
     expect(trace.length).toBeGreaterThan(20);
     const lastAt = Number.parseFloat(trace.at(-1) ?? '');
-    expect(lastAt).toBeGreaterThanOrEqual(struckAt);
-    expect(lastAt).toBeLessThanOrEqual(struckAt + 5);
+    expect(lastAt).toBeGreaterThanOrEqual(injectedAt);
+    expect(lastAt).toBeLessThanOrEqual(injectedAt + 5);
   });
 
   it('reports that a partitioned leader did not step down in time', async () => {
