@@ -20,9 +20,9 @@ export interface DiskTroublesOptions {
 export class DiskTroubles {
   readonly #options: DiskTroublesOptions;
   #slownesses: { readonly latency: DurationRange }[] = [];
-  #failures: { readonly operation: DiskOperation; times: number; readonly struck: () => void }[] = [];
+  #failures: { readonly operation: DiskOperation; times: number; readonly onFailure: () => void }[] = [];
   /** The capacity limits of the active faults. The smallest applies. */
-  #capacities: { readonly bytes: number; readonly struck: () => void }[] = [];
+  #capacities: { readonly bytes: number; readonly onFailure: () => void }[] = [];
   #waiting: (() => void)[] = [];
   readonly #hangs = new Holds(() => {
     for (const goOn of this.#waiting.splice(0)) goOn();
@@ -33,8 +33,8 @@ export class DiskTroubles {
   }
 
   /** Fails the next `times` operations of this kind, and calls `onFailure` for each. */
-  failNext(operation: DiskOperation, times: number, struck: () => void): () => void {
-    const failure = { operation, times, struck };
+  failNext(operation: DiskOperation, times: number, onFailure: () => void): () => void {
+    const failure = { operation, times, onFailure };
     this.#failures.push(failure);
     return () => {
       this.#failures = this.#failures.filter((other) => other !== failure);
@@ -54,8 +54,8 @@ export class DiskTroubles {
   }
 
   /** Limits the disk to `bytes` in total, and calls `onFailure` for each write that does not fit. */
-  fill(bytes: number, struck: () => void): () => void {
-    const capacity = { bytes, struck };
+  fill(bytes: number, onFailure: () => void): () => void {
+    const capacity = { bytes, onFailure };
     this.#capacities.push(capacity);
     return () => {
       this.#capacities = this.#capacities.filter((other) => other !== capacity);
@@ -94,7 +94,7 @@ export class DiskTroubles {
     const grow = (end: number): void => {
       const growth = end - size;
       if (growth > 0 && bytesIn(this.#options.directory) + growth > this.#capacity) {
-        for (const { struck } of this.#capacities) struck();
+        for (const { onFailure } of this.#capacities) onFailure();
         throw deviceError('ENOSPC', `write '${path}'`);
       }
       size = Math.max(size, end);
@@ -141,7 +141,7 @@ export class DiskTroubles {
     if (failure === undefined) return;
     failure.times -= 1;
     if (failure.times === 0) this.#failures = this.#failures.filter((other) => other !== failure);
-    failure.struck();
+    failure.onFailure();
     throw deviceError('EIO', `${operation}, injected by the lab`);
   }
 

@@ -43,7 +43,7 @@ interface ProxiedLink {
   }[];
   cuts: number;
   flaps: number;
-  troubles: { readonly trouble: LinkTrouble }[];
+  troubles: { readonly degradation: LinkTrouble }[];
   /**
    * Resolves when all queued changes have been applied to the link's proxies. Changes are applied one at a
    * time.
@@ -167,8 +167,8 @@ export class ProxiedLinks implements Links {
     };
   }
 
-  degrade(links: readonly Link[], trouble: LinkTrouble): () => void {
-    const one = { trouble };
+  degrade(links: readonly Link[], degradation: LinkTrouble): () => void {
+    const one = { degradation };
     return this.#change(links, (link, by) => {
       link.troubles = by > 0 ? [...link.troubles, one] : link.troubles.filter((other) => other !== one);
     });
@@ -227,8 +227,10 @@ export class ProxiedLinks implements Links {
   /** Returns the link's effective latency and bandwidth. For each, the latest fault that sets it wins. */
   #qualityOf({ troubles }: ProxiedLink): { latency: DurationRange; bytesPerSecond: number | null } {
     const { network } = this.#options;
-    const latency = troubles.findLast(({ trouble }) => trouble.latency !== null)?.trouble.latency;
-    const narrow = troubles.findLast(({ trouble }) => (trouble.bytesPerSecond ?? null) !== null)?.trouble;
+    const latency = troubles.findLast(({ degradation }) => degradation.latency !== null)?.degradation.latency;
+    const narrow = troubles.findLast(
+      ({ degradation }) => (degradation.bytesPerSecond ?? null) !== null,
+    )?.degradation;
     return {
       latency: latency ?? network.latency,
       bytesPerSecond: narrow?.bytesPerSecond ?? network.bytesPerSecond ?? null,

@@ -45,7 +45,7 @@ export class TroubleBook {
    */
   add(trouble: TroubleName, args: readonly unknown[], times: number | null): TroubleOrder {
     this.#last += 1;
-    const order = { id: this.#last, trouble, args };
+    const order: TroubleOrder = { id: this.#last, trouble, args };
     this.#troubles.set(order.id, { ...order, times });
     return order;
   }
