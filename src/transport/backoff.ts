@@ -7,8 +7,9 @@ export interface Backoff {
 }
 
 /**
- * The pause before the next attempt to connect. It doubles with every failure; half of it is drawn, so that those who were cut off
- * together spread out.
+ * Returns the delay before the next connection attempt. The delay doubles with each failure, up to
+ * `reconnectToMs`. Half of it is random jitter, so that nodes that were disconnected together do not all
+ * retry at once.
  */
 export function backoffMs({ reconnectFromMs, reconnectToMs, random }: Backoff, failures: number): number {
   let waitMs = reconnectFromMs;

@@ -1,9 +1,9 @@
 import { Buffer } from 'node:buffer';
 
-/** Gives so many bytes, with whatever was there. */
+/** Allocates a buffer of `length` bytes. Its contents may be uninitialized. */
 export type TakeMemory = (length: number) => Buffer;
 
-/** First bytes of something that is followed by a count of 8, 16 or 32 bits. */
+/** The MessagePack type tags for a value whose length or count takes 8, 16 or 32 bits. */
 export interface SizeTags {
   readonly in8: number;
   readonly in16: number;
@@ -11,33 +11,39 @@ export interface SizeTags {
 }
 
 /**
- * Writes MessagePack, one byte after another, into a buffer that grows with them and serves again for what comes next. Numbers,
- * texts and heads of arrays have the form that msgpackr gives them.
+ * Writes MessagePack into a growable buffer that is reused from one message to the next. Numbers, strings and
+ * array headers are encoded exactly as msgpackr encodes them.
  */
 export class ByteWriter {
   readonly #take: TakeMemory;
   #buffer: Buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   #length = 0;
 
-  /** @param take - where copies go. Default: each to memory of its own, as it may live for long, and must not hold on to anything larger. */
+  /**
+   * @param allocate - Allocates the buffers that `copy()` returns. The default bypasses Node's buffer pool,
+   *   because a long-lived copy must not keep a larger buffer alive.
+   */
   constructor(take: TakeMemory = Buffer.allocUnsafeSlow) {
     this.#take = take;
   }
 
-  /** Begins anew. */
+  /** Discards the bytes written so far. */
   clear(): void {
     this.#length = 0;
     if (this.#buffer.length > BUFFER_BYTES_KEPT) this.#buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   }
 
-  /** What was written. */
+  /** Returns a copy of the bytes written so far. */
   copy(): Buffer {
     const copy = this.#take(this.#length);
     this.#copyTo(copy, 0);
     return copy;
   }
 
-  /** What was written, between bytes left unset and others: for what leaves soon, and may share its memory. */
+  /**
+   * Returns `headroomBytes` uninitialized bytes, then the bytes written so far, then `payloads`. The result
+   * may come from Node's buffer pool, so use it only for short-lived data.
+   */
   framed(headroomBytes: number, payloads: readonly Uint8Array[]): Buffer {
     let length = headroomBytes + this.#length;
     for (const payload of payloads) length += payload.length;
@@ -63,7 +69,7 @@ export class ByteWriter {
     } else this.taggedFloat64(0xcb, value);
   }
 
-  /** It must have no half of a surrogate pair. */
+  /** Writes a string, which must not contain lone surrogates. */
   text(text: string): void {
     if (text.length < 0x20 && this.#taggedAscii(0xa0 | text.length, text)) return;
     const length = Buffer.byteLength(text);
@@ -73,7 +79,7 @@ export class ByteWriter {
     this.#buffer.write(text, at, 'utf8');
   }
 
-  /** So many values follow. */
+  /** Writes the header of an array. The caller then writes `length` values. */
   array(length: number): void {
     if (length < 0x10) this.uint8(0x90 | length);
     else if (length <= 0xffff) this.tagged16(0xdc, length);
@@ -113,7 +119,7 @@ export class ByteWriter {
     this.#buffer.writeDoubleBE(value, at + 1);
   }
 
-  /** A count, in as few bytes as hold it. */
+  /** Writes a tag and `count`, using the smallest of the three widths that fits. */
   sized({ in8, in16, in32 }: SizeTags, count: number): void {
     if (count <= 0xff) this.tagged8(in8, count);
     else if (count <= 0xffff) this.tagged16(in16, count);
@@ -132,7 +138,10 @@ export class ByteWriter {
     else for (let at = 0; at < length; at += 1) target[offset + at] = buffer[at] ?? 0;
   }
 
-  /** A tag and the text behind it, if that is ASCII; else nothing, and false is returned. Quick for short ones. */
+  /**
+   * Fast path for short strings: writes the tag and the text if the text is ASCII. Otherwise writes nothing
+   * and returns false.
+   */
   #taggedAscii(tag: number, text: string): boolean {
     const { length } = text;
     const at = this.#claim(1 + length);
@@ -149,7 +158,7 @@ export class ByteWriter {
     return true;
   }
 
-  /** @returns where the next so many bytes go. */
+  /** Reserves `count` bytes, growing the buffer if needed, and returns their offset. */
   #claim(count: number): number {
     const at = this.#length;
     this.#length = at + count;
@@ -164,8 +173,8 @@ export class ByteWriter {
 
 const TEXT: SizeTags = { in8: 0xd9, in16: 0xda, in32: 0xdb };
 const UNSIGNED: SizeTags = { in8: 0xcc, in16: 0xcd, in32: 0xce };
-/** They are copied one by one in less time than a view of them is made. */
+/** Up to this size, copying byte by byte is faster than creating a typed-array view. */
 const FEW_BYTES = 64;
 const BUFFER_BYTES = 8 * 1024;
-/** One that grew beyond it is not held on to. */
+/** `clear()` releases a buffer that has grown beyond this size. */
 const BUFFER_BYTES_KEPT = 1024 * 1024;

@@ -7,16 +7,23 @@ import type {
 } from './client-channel.ts';
 import { MalformedFrame } from './errors.ts';
 
-/** Brings something from one end to the other, later, and in order; or never. `message` is what it is, if it is a message. */
+/**
+ * Schedules a delivery to the other end of a channel. `deliver` runs later and in order, or never. `message`
+ * is set if the delivery is a message and not a connect or close.
+ */
 export type Carry = (deliver: () => void, message?: Uint8Array) => void;
 
-/** Whom a client has reached; or why it reached nobody. */
+/**
+ * The result of a client's connection attempt: the replica's welcome and accept callback, or an error
+ * message.
+ */
 export type Reached = { readonly welcome: ClientWelcome; readonly accept: AcceptClient } | string;
 
 /**
- * A connection between a client and a replica without a socket: within one process, or in a simulated network.
+ * Creates a connection between a client and a replica without a socket, for use within one process or in a
+ * simulated network.
  *
- * @param reach - called once the client's greeting has arrived.
+ * @param reach - Looks up the replica. Called when the client's hello arrives.
  */
 export function connectPair(
   owner: DialOwner,

@@ -1,58 +1,76 @@
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 
 /**
- * One end of a connection between a replica and a client, which is no member: whole messages, each once and in order, until
- * it ends. It never throws, for a replica answers while it applies: what goes wrong ends the connection.
+ * One end of a connection between a replica and a client (a process that is not a cluster member). The
+ * channel delivers complete messages, exactly once and in order, until it closes. Its methods never throw,
+ * because a replica sends responses while it applies entries; any failure closes the connection.
  */
 export interface ClientChannel {
-  /** Of no effect once the connection has ended. The bytes must not change any more. */
+  /**
+   * Sends a message, or does nothing if the connection is closed. The caller must not modify the bytes
+   * afterwards.
+   */
   send(message: Uint8Array): void;
-  /** Bytes that wait to be sent. */
+  /** The number of bytes waiting to be sent. */
   readonly queuedBytes: number;
-  /** Its owner is told at once. What was sent before still leaves, if the other end takes it. */
+  /**
+   * Closes the connection and calls the owner's `closed` immediately. Messages already queued are still sent
+   * if the other end is reading.
+   */
   close(reason: string): void;
 }
 
-/** Whoever owns an end hears of it by these; of nothing after `closed`. */
+/** The callbacks for events on one end of a channel. None is called after `closed`. */
 export interface ChannelOwner {
-  /** @throws MalformedFrame when the message is none; then the connection is closed. */
+  /** @throws MalformedFrame if the message is invalid. The channel then closes the connection. */
   receive(message: Uint8Array): void;
   closed(reason: string): void;
 }
 
-/** What a client says first. */
+/** The first message that a client sends on a connection. */
 export interface ClientHello {
-  /** Whose log it wants to use. */
+  /** The Raft group that the client wants to use. */
   readonly group: GroupId;
 }
 
-/** What a replica answers. */
+/** The replica's response to a `ClientHello` that it accepts. */
 export interface ClientWelcome {
   readonly id: NodeId;
   readonly clusterId: ClusterId | null;
-  /** Bytes of the largest message that is taken here; a larger one ends the connection. */
+  /**
+   * The size in bytes of the largest message that the replica accepts. A larger one closes the connection.
+   */
   readonly messageBytesMax: number;
 }
 
-/** Takes a client that a transport has let in, and welcomed. */
+/**
+ * Called with the channel of a client that the transport has accepted. Returns the callbacks for that
+ * channel.
+ */
 export type AcceptClient = (channel: ClientChannel) => ChannelOwner;
 
-/** Whom a client dials. */
+/** The replica that a client connects to. */
 export interface DialledReplica {
   readonly id: NodeId;
   readonly address: string;
 }
 
 export interface DialOwner extends ChannelOwner {
-  /** The replica has let this client in; before it nothing may be sent. */
+  /** Called when the replica has accepted the client. The client must not send anything before this call. */
   opened(welcome: ClientWelcome): void;
 }
 
-/** A client's end. */
+/** The client's end of a connection to a replica. */
 export interface DialledChannel extends ClientChannel {
-  /** The client waits for news, and has nothing to send: whoever is gone without a word has to be missed nevertheless. */
+  /**
+   * Signals that the client is waiting for a topology update and has nothing to send. The channel must still
+   * detect a replica that disappears without closing the connection.
+   */
   readonly expectNews?: () => void;
 }
 
-/** How a client reaches a replica. It never throws: what comes to nothing ends with `closed`, later. */
+/**
+ * Opens a connection from a client to a replica. Never throws: a failure is reported later through
+ * `owner.closed`.
+ */
 export type Dial = (to: DialledReplica, hello: ClientHello, owner: DialOwner) => DialledChannel;

@@ -6,9 +6,10 @@ import { HeaderReader } from './header-reader.ts';
 import { HeaderWriter } from './header-writer.ts';
 
 /**
- * The first frame each way between a client and a replica. It begins as those between replicas do, with the magic word and a
- * version, and the versions of clients are those from 1001 on: so a release that knows of no clients answers them as it
- * answers any version that it does not speak, with a refusal in its own.
+ * The protocol version in the handshake between a client and a replica. This handshake starts with the magic
+ * string and a version, like the one between replicas, but client versions start at 1001. A release without
+ * client support therefore treats a client's hello as an unknown version, and sends a refusal in its own
+ * version.
  */
 export const clientProtocolVersion = 1001;
 
@@ -20,7 +21,7 @@ export function encodeClientHello({ group }: ClientHello): Uint8Array {
 }
 
 /**
- * null when it is no client that greets, whatever else it is.
+ * Decodes a client's hello. Returns null if the version shows that the sender is not a client.
  *
  * @throws MalformedFrame
  */
@@ -49,9 +50,9 @@ export function encodeClientRefusal({ reason, message }: Refusal): Uint8Array {
 }
 
 /**
- * What a client makes of the answer.
+ * Decodes the replica's response to a client's hello: a welcome, or the message of a refusal.
  *
- * @throws MalformedFrame when it is none.
+ * @throws MalformedFrame if `body` is neither.
  */
 export function decodeClientAnswer(body: Uint8Array): ClientWelcome | { readonly refused: string } {
   const reader = new HeaderReader(body);
@@ -65,7 +66,9 @@ export function decodeClientAnswer(body: Uint8Array): ClientWelcome | { readonly
     return { refused: explain(version, reason, message) };
   }
   if (answer !== 'welcome' || version !== clientProtocolVersion) {
-    throw new MalformedFrame(`the answer ${JSON.stringify(answer)} of version ${version} to a client`);
+    throw new MalformedFrame(
+      `unexpected response ${JSON.stringify(answer)} (version ${version}) to a client hello`,
+    );
   }
   const welcome = {
     id: reader.name('id'),
@@ -85,10 +88,13 @@ export function otherClientVersion(version: number): Refusal {
 
 const OTHER_VERSION: HandshakeRefusal = 'other-version';
 
-/** Whoever answers in a version of replicas has not understood that a client asks. */
+/**
+ * Returns the message to report for a refusal. A version refusal in the replica-to-replica protocol means
+ * that the replica's release has no client support.
+ */
 function explain(version: number, reason: string, message: string): string {
   return version < FIRST_OF_CLIENTS && reason === OTHER_VERSION
-    ? 'it runs a release of kontiki that serves no clients yet: upgrade it'
+    ? 'the replica runs a release of kontiki without client support: upgrade it'
     : message;
 }
 
@@ -97,7 +103,7 @@ function beginning(): HeaderWriter {
 }
 
 function readBeginning(reader: HeaderReader): number {
-  if (reader.text('magic word') !== MAGIC) throw new MalformedFrame(`does not begin with "${MAGIC}"`);
+  if (reader.text('magic string') !== MAGIC) throw new MalformedFrame(`does not begin with "${MAGIC}"`);
   return reader.integer('protocol version', 1);
 }
 
@@ -108,7 +114,7 @@ function checkEnd(found: {
   readonly expected: number;
 }): void {
   const { reader, body, count, expected } = found;
-  if (count !== expected) throw new MalformedFrame(`a handshake of ${count} values, not ${expected}`);
+  if (count !== expected) throw new MalformedFrame(`handshake has ${count} values, expected ${expected}`);
   const rest = body.length - reader.position;
-  if (rest !== 0) throw new MalformedFrame(`${rest} bytes after a handshake`);
+  if (rest !== 0) throw new MalformedFrame(`${rest} trailing bytes after the handshake`);
 }

@@ -5,15 +5,15 @@ import { type ConformanceFixture, type InWorld, World } from './conformance/worl
 
 export type { ConformanceFixture } from './conformance/world.ts';
 
-/** The two functions of a test runner that the suite needs; vitest's and node:test's fit. */
+/** The two test-runner functions that the suite needs. Those of vitest and node:test both fit. */
 export interface ConformanceHooks {
   describe(name: string, body: () => void): void;
   it(name: string, body: () => Promise<void>): void;
 }
 
 /**
- * What every transport must do. Whoever writes one runs this in their own tests:
- * `transportConformance({ describe, it }, 'mine', () => ({ endpoint: (at) => ... }))`.
+ * Registers the conformance tests that every transport must pass. Call it from the tests of a custom
+ * transport: `transportConformance({ describe, it }, 'mine', () => ({ endpoint: (at) => ... }))`.
  */
 export function transportConformance(
   hooks: ConformanceHooks,
@@ -28,7 +28,10 @@ export function transportConformance(
   });
 }
 
-/** The part of it that says whom a message reaches; for a network that is made to lose and to fail loudly. */
+/**
+ * Registers only the addressing tests, which check which peer a message reaches. Use it for a simulated
+ * network that deliberately loses messages or raises errors, and so cannot pass the full suite.
+ */
 export function addressingConformance(
   hooks: ConformanceHooks,
   name: string,

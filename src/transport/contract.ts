@@ -4,56 +4,77 @@ import type { Stillness } from '../raft/rest.ts';
 import type { AcceptClient } from './client-channel.ts';
 
 /**
- * Message delivery. `send` may drop, delay, duplicate or reorder; it never throws and never blocks.
- * One transport is one endpoint and is opened once.
+ * Delivers messages between replicas. `send` may drop, delay, duplicate or reorder messages, but it never
+ * throws or blocks. A transport is a single endpoint and can be opened only once.
  */
 export interface Transport {
-  /** Where others reach this endpoint, in its own notation. Final once it is open. */
+  /**
+   * The address at which peers reach this endpoint, in the transport's own format. It does not change after
+   * `open`.
+   */
   readonly address: string;
-  /** `address` stands for every interface of this machine, which is no place that others could be sent to. */
+  /** True if `address` is a wildcard (all interfaces of this machine), which peers cannot connect to. */
   readonly listensEverywhere?: boolean | undefined;
-  /** Bytes of the largest message it carries. undefined: any that can be made. */
+  /** The size in bytes of the largest message that the transport can send. Undefined means no limit. */
   readonly messageBytesMax?: number | undefined;
   /**
-   * Who is connected to this endpoint to speak to it, each as it was when it was heard last. Absent: that cannot be told, and a
-   * peer is known by what it says.
+   * Returns the peers that have an inbound connection to this endpoint, each with the identity from its
+   * latest message. If a transport omits this method, the node learns of peers only from the messages that
+   * they send.
    */
   callers?(): readonly TransportIdentity[];
   /**
-   * How long a peer that had lost this endpoint may take to reach it again, from `open` on; milliseconds. A cluster is founded
-   * no sooner, lest a replica that lost its disk founds a second one. Absent: it needs no time.
+   * The longest time in milliseconds, counted from `open`, that a disconnected peer may take to reconnect to
+   * this endpoint. A node waits this long before it bootstraps, so that a replica that lost its disk does not
+   * create a second cluster. If omitted, reconnecting is taken to be immediate.
    */
   readonly callsAgainWithinMs?: number | undefined;
-  /** Why nobody can be reached at `address`, however it is written; null: somebody may be. Absent: any text is an address. */
+  /**
+   * Validates an address. Returns a message if no peer could ever be reached at `address`, and otherwise
+   * null. If a transport omits this method, every string is a valid address.
+   */
   addressMistake?(address: string): string | null;
   /**
-   * Who finds this endpoint at `address`, once it is open. Absent: that cannot be told, and a replica that was started at
-   * another address than its configuration has does not have that corrected while it is heard.
+   * Checks from where this endpoint can be reached at `address`. Call it after `open`. If a transport omits
+   * this method, a replica that starts at an address other than the one in the cluster configuration does not
+   * get that address corrected for as long as its messages still arrive.
    */
   foundBy?(address: string): Promise<FoundBy>;
   /**
-   * From `open` on lets in clients too, which are no members, and hands over those that want to use the log of this group. Absent:
-   * no node on this transport serves any.
+   * Accepts connections from clients (processes that are not cluster members) once the endpoint is open, and
+   * passes the clients of `group` to `accept`. If a transport omits this method, its nodes cannot serve
+   * clients.
    */
   serveClients?(group: GroupId, accept: AcceptClient): void;
-  /** Begins to listen and to connect. @throws TransportFailed, for example when the port is in use. */
+  /**
+   * Starts listening and connecting to peers.
+   *
+   * @throws TransportFailed if the endpoint cannot be opened, for example because the port is in use.
+   */
   open(local: LocalEndpoint): Promise<void>;
-  /** After adopting a cluster, or a reopened storage: the identity that later handshakes tell. */
+  /**
+   * Sets the identity to send in future handshakes. Called after the replica adopts a cluster id or reopens
+   * its storage.
+   */
   setIdentity(identity: TransportIdentity): void;
-  /** Everyone to whom `send` may be called, with addresses. Replaces the previous list. */
+  /** Sets the peers that `send` can reach, with their addresses. Replaces the previous list. */
   setPeers(peers: readonly Peer[]): void;
   /**
-   * To the peer that `envelope.to` names: the entry with its incarnation, else one of its id without
-   * any; when `envelope.to` names no incarnation, the first of its id. An unknown peer, a full queue or a
-   * broken link drops the message.
+   * Sends a message to the peer that `envelope.to` names. The transport picks the peer with that id and
+   * incarnation, or else a peer with that id and a null incarnation. If `envelope.to` has no incarnation, it
+   * picks the first peer with that id. The message is dropped if the peer is unknown, the queue is full or
+   * the link is down.
    */
   send(envelope: Envelope): void;
   stats(): TransportStats;
-  /** Stops listening and drops what is queued. Idempotent. */
+  /** Stops listening and drops queued messages. Idempotent. */
   close(): Promise<void>;
 }
 
-/** `this-machine`: it names the machine of whoever says it, as `localhost` does. */
+/**
+ * From where an endpoint can be reached at an address: from nowhere, only from its own machine (a loopback
+ * address such as `localhost`), or from other machines too.
+ */
 export type FoundBy = 'nobody' | 'this-machine' | 'others';
 
 export interface TransportIdentity extends ReplicaId {
@@ -62,40 +83,62 @@ export interface TransportIdentity extends ReplicaId {
 
 export interface LocalEndpoint {
   readonly identity: TransportIdentity;
-  /** Called with every envelope that arrives intact and parses. It never throws. */
+  /** Called with every envelope that arrives intact and decodes. Never throws. */
   receive(envelope: Envelope): void;
-  /** Called with what an operator should hear of. */
+  /** Called with connection events that an operator should see. */
   observe(event: TransportEvent): void;
-  /** For an endpoint that several groups share: how idle ones are spared their heartbeats. No other has a use for it. */
+  /**
+   * Lets an endpoint that is shared by several Raft groups suspend the heartbeats of idle groups
+   * (quiescence). Other endpoints ignore it.
+   */
   readonly resting?: RestingReplica;
 }
 
-/** One replica, as whoever vouches for others sees it (raft/rest.ts). */
+/**
+ * The interface through which a host quiesces a replica of an idle group. While the replica is quiescent,
+ * heartbeats between hosts replace its own (see raft/rest.ts).
+ */
 export interface RestingReplica {
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMinMs: number;
   readonly rests: boolean;
-  /** Calls back whenever it may have ceased to rest, so that nobody has to keep asking. There is one such callback. */
+  /**
+   * Registers a callback that runs whenever the replica may have left quiescence, so that the host need not
+   * poll. Only one callback is kept.
+   */
   onStirred(callback: () => void): void;
-  /** Leader of an idle group that does not rest yet: how things stand, and who else has to rest before. Else null. */
+  /**
+   * If this replica leads an idle group and is not yet quiescent, returns the group's idle state and the
+   * other members, which must quiesce first. Otherwise returns null.
+   */
   offer(): { readonly still: Stillness; readonly members: readonly NodeId[] } | null;
   rest(): void;
-  /** @returns whether it does. */
+  /**
+   * Asks a follower to quiesce under `leader`, given the leader's idle state. Returns whether the follower is
+   * now quiescent.
+   */
   restUnder(leader: NodeId, still: Stillness): boolean;
-  /** Nobody vouches any more, and has not for so long. */
+  /**
+   * Ends quiescence because host heartbeats no longer cover this replica. `unheardMs` is the time since they
+   * last did.
+   */
   wake(unheardMs: number): void;
 }
 
-/** One id may be there under two incarnations at two addresses: a wiped server and its stray double. */
+/**
+ * A replica that messages can be sent to. One id can be listed with two incarnations at two addresses, for
+ * example a wiped server and a stray copy of its old self.
+ */
 export interface Peer {
   readonly id: NodeId;
-  /** null: whoever has that id. */
+  /** Null matches any incarnation with this id. */
   readonly incarnation: Incarnation | null;
-  /** Where it is looked for first. */
+  /** The address to try first. */
   readonly address: string;
   /**
-   * Where else it may be, in this order: tried while it does not answer at the first. There only the very pair counts,
-   * or anybody of that id where `incarnation` is null. A transport that does not look here reaches it at `address` alone.
+   * Fallback addresses, tried in order while the peer does not respond at `address`. A replica at a fallback
+   * address must match both id and incarnation (only the id if `incarnation` is null). A transport may ignore
+   * this field and use only `address`.
    */
   readonly otherAddresses?: readonly string[] | undefined;
 }
@@ -103,7 +146,10 @@ export interface Peer {
 export type TransportEvent =
   | { readonly kind: 'connected'; readonly peer: NodeId }
   | { readonly kind: 'disconnected'; readonly peer: NodeId; readonly reason: string }
-  /** A handshake refused, by us or by the other side. `peer` is null when it did not name itself. */
+  /**
+   * A handshake was refused, by this endpoint or by the other side. `peer` is null if the other side did not
+   * identify itself.
+   */
   | {
       readonly kind: 'refused';
       readonly peer: NodeId | null;
@@ -112,8 +158,8 @@ export type TransportEvent =
       readonly message: string;
     }
   /**
-   * A connection dropped because it sent bytes that are no valid frame; or, where the reason begins with
-   * "not sent", a message of our own dropped because it would make none (too large, for example).
+   * A connection was closed because it sent an invalid frame. If `reason` starts with "not sent", an outgoing
+   * message was dropped instead because it could not be encoded (it was too large, for example).
    */
   | {
       readonly kind: 'bad-frame';
@@ -128,19 +174,25 @@ export type HandshakeRefusal =
   | 'other-receiver'
   | 'not-kontiki'
   | 'timeout'
-  /** Too many connections, or too many unfinished handshakes. */
+  /** There are too many connections or unfinished handshakes. */
   | 'overloaded'
-  /** No certificate of the cluster, or that of another member. */
+  /** The other side has no trusted certificate, or presented the certificate of a different member. */
   | 'not-trusted'
-  /** A client where none is served. */
+  /** A client connected to a node that does not serve clients. */
   | 'not-served';
 
 /** Counters since the endpoint was opened. */
 export interface TransportStats {
-  /** Taken into a send queue. A connection that breaks loses what is queued, and that is not counted. */
+  /**
+   * Messages accepted into a send queue. Queued messages that are lost when a connection breaks are not
+   * counted as dropped.
+   */
   readonly messagesSent: number;
   readonly messagesReceived: number;
-  /** Messages given to `send` and dropped, by reason. */
+  /**
+   * Messages that `send` dropped because the peer was unknown. The next two fields count the other reasons
+   * for a drop.
+   */
   readonly droppedUnknownPeer: number;
   readonly droppedQueueFull: number;
   readonly droppedDisconnected: number;
@@ -148,9 +200,9 @@ export interface TransportStats {
   readonly bytesReceived: number;
   readonly badFrames: number;
   readonly refusedHandshakes: number;
-  /** The same by reason. Absent: that is not counted. */
+  /** Refused handshakes by reason. Omitted if the transport does not count them. */
   readonly refusals?: Readonly<Partial<Record<HandshakeRefusal, number>>>;
-  /** Clients connected now, which are no members. Absent: this transport takes none. */
+  /** The number of clients currently connected. Omitted if the transport does not accept clients. */
   readonly clients?: number;
   /** Bytes waiting in the send queues of all peers. */
   readonly queuedBytes: number;

@@ -1,6 +1,9 @@
 import type { HandshakeRefusal, TransportStats } from './contract.ts';
 
-/** What an endpoint counts as it goes; the rest is not counted but looked at. */
+/**
+ * The statistics that an endpoint increments. The other fields of `TransportStats` are gauges, read when
+ * `stats()` is called.
+ */
 export type Counters = {
   -readonly [K in Exclude<keyof TransportStats, 'queuedBytes' | 'refusals' | 'clients'>]: number;
 } & { readonly refusals: Partial<Record<HandshakeRefusal, number>> };

@@ -1,6 +1,6 @@
 /**
- * What went wrong, never blank. A host name with several addresses fails with one error for each of them, and
- * the error around them says nothing itself.
+ * Returns a non-empty description of an error. Connecting to a host name with several addresses fails with an
+ * `AggregateError` whose own message is empty, so the messages of its inner errors are used.
  */
 export function errorReason(error: Error): string {
   if (error.message !== '') return error.message;

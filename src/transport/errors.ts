@@ -7,7 +7,7 @@ export class TransportFailed extends Error {
   }
 }
 
-/** Bytes that are no frame, handshake or envelope of ours, or an envelope that may not become bytes. */
+/** Received bytes are not a valid frame, handshake or envelope, or an outgoing envelope cannot be encoded. */
 export class MalformedFrame extends Error {
   readonly code = 'KONTIKI_MALFORMED_FRAME';
   readonly reason: string;

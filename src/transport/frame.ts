@@ -2,15 +2,15 @@ import { crc32 } from '../doors/checksum.ts';
 import { MalformedFrame } from './errors.ts';
 
 /**
- * A frame is what a byte stream carries: the body's length (uint32), a CRC-32 over that length and the
- * body (uint32), both big-endian, and the body. An empty body is a sign of life.
+ * The size of a frame header. A frame consists of the body's length (uint32), a CRC-32 of that length and the
+ * body (uint32), both big-endian, and then the body. A frame with an empty body is a keep-alive.
  */
 export const frameHeadBytes = 8;
 
-/** Bytes of the largest body, unless told otherwise: 64 MiB. */
+/** The default size limit for a frame body: 64 MiB. */
 export const defaultFrameBytesMax = 64 * 1024 * 1024;
 
-/** A frame around a copy of `body`. */
+/** Returns a frame that contains a copy of `body`. */
 export function encodeFrame(body: Uint8Array): Uint8Array {
   const frame = Buffer.allocUnsafe(frameHeadBytes + body.length);
   frame.set(body, frameHeadBytes);
@@ -19,9 +19,10 @@ export function encodeFrame(body: Uint8Array): Uint8Array {
 }
 
 /**
- * Fills in the head of a frame whose body already stands behind `frameHeadBytes` unset bytes.
+ * Fills in the header (length and checksum) of a frame whose body is already in place after `frameHeadBytes`
+ * reserved bytes.
  *
- * @param rest - what of the body stands elsewhere, and leaves behind the frame.
+ * @param rest - Further pieces of the body, which the caller sends right after `frame`.
  */
 export function sealFrame(frame: Uint8Array, rest: readonly Uint8Array[] = []): void {
   let length = frame.length - frameHeadBytes;
@@ -33,35 +34,45 @@ export function sealFrame(frame: Uint8Array, rest: readonly Uint8Array[] = []): 
 }
 
 /**
- * Cuts a byte stream into frames, however it was chunked: `push` a chunk, then call `next` until null.
- * A frame that lies within one chunk is not copied, unless that is small; one that spans chunks is gathered in a buffer that
- * grows as bytes arrive (each byte is copied a bounded number of times, and a claimed length alone
- * never allocates), so it holds at most one chunk and what `roomFor` gives one frame.
+ * Splits a byte stream into frames, regardless of chunk boundaries. Call `push` with a chunk, then call
+ * `next` until it returns null.
+ *
+ * A frame that lies within one chunk is not copied, unless the chunk is small. A frame that spans chunks is
+ * assembled in a buffer that grows as bytes arrive, so each byte is copied a bounded number of times and a
+ * claimed length alone never causes an allocation. The reader holds at most one chunk and one buffer sized by
+ * `capacityFor`.
  */
 export class FrameReader {
-  /** Longest body accepted. May change between two frames. */
+  /** The size limit for a frame body. May be changed between frames. */
   bodyBytesMax: number;
   #chunk: Uint8Array = nothing;
-  /** The beginning of a frame that the chunk before did not end. */
+  /** The start of a frame that was incomplete at the end of the previous chunk. */
   #partial: Uint8Array = nothing;
   #partialBytes = 0;
-  /** Where the next small chunks go. */
+  /** The unused part of the shared buffer that small chunks are copied into. */
   #room: Uint8Array = nothing;
 
   constructor(bodyBytesMax: number) {
     this.bodyBytesMax = bodyBytesMax;
   }
 
-  /** Adds bytes. Those of the chunk before must have been taken by `next`. They must not change. */
+  /**
+   * Adds a chunk. `next` must already have consumed the previous chunk, and the caller must not modify the
+   * chunk afterwards.
+   */
   push(chunk: Uint8Array): void {
-    // Not a Buffer: its `slice` is a view, and payloads, which are views of bodies, are to be plain.
+    // Convert to a plain Uint8Array. Payloads are views of frame bodies and must not be Buffers, whose
+    // `slice` does not copy.
     this.#chunk =
       chunk.length > SMALL_BYTES_MAX
         ? new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
         : this.#together(chunk);
   }
 
-  /** A log may hold for long on to what came by itself: each in a buffer of its own takes twice as much. */
+  /**
+   * Copies a small chunk into a shared buffer. The log may keep such chunks alive for a long time, and a
+   * separate buffer for each would double their memory use.
+   */
   #together(chunk: Uint8Array): Uint8Array {
     if (this.#room.length < chunk.length) this.#room = new Uint8Array(ROOM_BYTES);
     const copy = this.#room.subarray(0, chunk.length);
@@ -71,9 +82,9 @@ export class FrameReader {
   }
 
   /**
-   * The body of the next whole frame, or null when more bytes are needed.
+   * Returns the body of the next complete frame, or null if more bytes are needed.
    *
-   * @throws MalformedFrame when the stream is not one of frames; it cannot be read on.
+   * @throws MalformedFrame if the stream is invalid. The reader cannot be used after that.
    */
   next(): Uint8Array | null {
     if (this.#partialBytes > 0) return this.#completePartial();
@@ -90,13 +101,16 @@ export class FrameReader {
     const length = this.#frameLength(this.#partial);
     if (!this.#fill(length)) return null;
     const frame = this.#partial;
-    // The body's owner keeps views of this buffer; it is not ours to fill again.
+    // The caller keeps views of this buffer, so it must not be reused.
     this.#partial = nothing;
     this.#partialBytes = 0;
     return bodyOf(frame, length);
   }
 
-  /** Moves bytes from the chunk until the partial frame has `length`; false when the chunk is too short. */
+  /**
+   * Moves bytes from the current chunk until the partial frame has `length` bytes. Returns false if the chunk
+   * runs out first.
+   */
   #fill(length: number): boolean {
     const wanted = length - this.#partialBytes;
     if (wanted <= 0) return true;
@@ -115,7 +129,7 @@ export class FrameReader {
 
   #keep(): null {
     if (this.#chunk.length === 0) return null;
-    // Refuse a length beyond the limit as soon as it is known, not once that many bytes have come.
+    // Reject an oversized frame as soon as its length is known, without waiting for its body.
     const length = this.#chunk.length >= frameHeadBytes ? this.#frameLength(this.#chunk) : frameHeadBytes;
     this.#partial = new Uint8Array(roomFor(this.#chunk.length, length));
     this.#partial.set(this.#chunk);
@@ -127,7 +141,7 @@ export class FrameReader {
   #frameLength(bytes: Uint8Array): number {
     const length = readUint32(bytes, 0);
     if (length > this.bodyBytesMax) {
-      throw new MalformedFrame(`a frame of ${length} bytes; at most ${this.bodyBytesMax} are accepted`);
+      throw new MalformedFrame(`frame of ${length} bytes exceeds the limit of ${this.bodyBytesMax}`);
     }
     return frameHeadBytes + length;
   }
@@ -138,15 +152,16 @@ const SMALL_BYTES_MAX = 512;
 const ROOM_BYTES = 4096;
 
 /**
- * For a frame of which so much has arrived: twice that, and from 8 KiB on eight times, up to 128 KiB. Encrypted links bring 16 KiB
- * at a time, and each buffer that is outgrown brings the next thorough garbage collection nearer.
+ * Returns the buffer size for a partly received frame: twice the bytes received so far, or, from 8 KiB on,
+ * eight times (up to 128 KiB) if that is more. TLS delivers 16 KiB at a time, and every outgrown buffer
+ * brings the next major GC closer.
  */
 function roomFor(arrivedBytes: number, frameBytes: number): number {
   const ample = arrivedBytes < 8 * 1024 ? 0 : Math.min(8 * arrivedBytes, 128 * 1024);
   return Math.min(frameBytes, Math.max(2 * arrivedBytes, ample));
 }
 
-/** Of the frame that is the first `length` of these bytes. */
+/** Verifies the checksum of the frame in the first `length` bytes of `bytes`, and returns its body. */
 function bodyOf(bytes: Uint8Array, length: number): Uint8Array {
   const body = bytes.subarray(frameHeadBytes, length);
   if (readUint32(bytes, 4) !== checksum(body.length, body))
@@ -154,7 +169,7 @@ function bodyOf(bytes: Uint8Array, length: number): Uint8Array {
   return body;
 }
 
-/** Big-endian. */
+/** Reads a big-endian uint32. */
 export function readUint32(bytes: Uint8Array, at: number): number {
   let value = 0;
   for (let next = at; next < at + 4; next += 1) value = (value << 8) | (bytes[next] ?? 0);

@@ -6,22 +6,25 @@ import { FrameReader } from './frame.ts';
 import { handshakeBytesMax } from './handshake.ts';
 import { matchWithGarbage } from './young-garbage.ts';
 
-/** Whoever owns a connection hears of it by these. None is called after `onClosed`. */
+/** The callbacks for events on a `FramedSocket`. None is called after `onClosed`. */
 export interface SocketOwner {
   /** May throw MalformedFrame. */
   onFrame(body: Uint8Array): void;
-  /** The bytes make no sense from here on, and the owner is to destroy the connection. */
+  /** Called when the incoming stream is invalid. The owner must destroy the connection. */
   onMalformed(reason: string): void;
   onClosed(reason: string): void;
 }
 
-/** Frames over one TCP connection. Until told otherwise only frames of a handshake's size are accepted. */
+/**
+ * Sends and receives frames over one TCP connection. Incoming frames are limited to the size of a handshake
+ * until `acceptBodiesUpTo` is called.
+ */
 export class FramedSocket {
   readonly #socket: Socket;
   readonly #reader = new FrameReader(handshakeBytesMax);
   readonly #counters: Counters;
   readonly #owner: SocketOwner;
-  /** Bytes to write, in order, from `#head` on. */
+  /** Buffers waiting to be written, in order, starting at index `#head`. */
   #queue: Uint8Array[] = [];
   #head = 0;
   #queueBytes = 0;
@@ -42,12 +45,12 @@ export class FramedSocket {
     socket.on('drain', () => this.#flush());
   }
 
-  /** Bytes not yet taken by the operating system. */
+  /** Bytes not yet passed to the operating system. */
   get queuedBytes(): number {
     return this.#queueBytes + this.#socket.writableLength;
   }
 
-  /** Bytes the operating system has taken. */
+  /** Total bytes passed to the operating system. */
   get takenBytes(): number {
     return this.#writtenBytes - this.queuedBytes;
   }
@@ -56,7 +59,10 @@ export class FramedSocket {
     this.#reader.bodyBytesMax = bytes;
   }
 
-  /** Frames written in one turn of the event loop leave together; a large one at once, so that its reader can begin. */
+  /**
+   * Queues a frame. Frames written in the same event-loop turn are flushed together. A large frame is flushed
+   * immediately, so that the receiver can start on it.
+   */
   write(frame: Uint8Array): void {
     if (this.#closed) return;
     for (let at = 0; at < frame.length; at += BATCH_BYTES) {
@@ -72,7 +78,7 @@ export class FramedSocket {
     }
     if (this.#flushDue) return;
     this.#flushDue = true;
-    // Not `queueMicrotask`, which makes an async resource each time.
+    // Cheaper than `queueMicrotask`, which creates an async resource on every call.
     settled.then(this.#onFlushDue);
   }
 
@@ -81,14 +87,20 @@ export class FramedSocket {
     this.#flush();
   };
 
-  /** Writes a last frame. What still comes in is read and ignored, lest a reset overtake the frame. */
+  /**
+   * Writes a final frame and half-closes the socket. Incoming data is still read and ignored, because unread
+   * data could cause a TCP reset that discards the frame.
+   */
   end(frame: Uint8Array): void {
     if (this.#closed) return;
     this.#counters.bytesSent += frame.length;
     this.#socket.end(frame);
   }
 
-  /** Closes once what is queued has left; at once where the other side does not take it. The owner hears `onClosed` at once. */
+  /**
+   * Closes the socket after the queued data is sent, or immediately if the other side is not reading it.
+   * Calls `onClosed` immediately in both cases.
+   */
   destroySoon(reason: string): void {
     this.#flush();
     const isTaken = this.#queueBytes === 0 && !this.#socket.writableNeedDrain;
@@ -98,7 +110,7 @@ export class FramedSocket {
     else this.#socket.destroy();
   }
 
-  /** Drops what is queued, and closes. The owner hears `onClosed` at once. */
+  /** Drops queued data, closes the socket and calls `onClosed` immediately. */
   destroy(reason: string): void {
     this.#closeReason = reason;
     this.#finish();
@@ -106,12 +118,13 @@ export class FramedSocket {
   }
 
   /**
-   * Hands over one batch at a time: however much is queued, `takenBytes` grows with every batch, which
-   * tells a slow link from a dead one.
+   * Writes the queue to the socket one batch at a time. `flushedBytes` then grows with each batch however
+   * much is queued, which lets the keep-alive check distinguish a slow link from a dead one.
    */
   #flush(): void {
     if (this.#closed || this.#head === this.#queue.length) return;
-    // A single one, as a command that comes alone makes, gets by without the queue of the stream.
+    // Do not cork for a single buffer (typically a lone command), so that it bypasses the stream's internal
+    // queue.
     const areSeveral = this.#queue.length - this.#head > 1;
     if (areSeveral) this.#socket.cork();
     while (this.#head < this.#queue.length && !this.#batchUnderWay()) {
@@ -127,7 +140,10 @@ export class FramedSocket {
     if (areSeveral) this.#socket.uncork();
   }
 
-  /** Only then does `drain` come. */
+  /**
+   * Whether the socket is still writing a full batch. This requires `writableNeedDrain`, since otherwise no
+   * `drain` event would resume the flush.
+   */
   #batchUnderWay(): boolean {
     return this.#socket.writableNeedDrain && this.#socket.writableLength >= BATCH_BYTES;
   }
@@ -160,10 +176,16 @@ export class FramedSocket {
 
 const settled = Promise.resolve();
 const nothing = new Uint8Array(0);
-/** To make so much takes longer than a write of its own does. */
+/**
+ * Frames of this size or more are flushed immediately, because producing that much data takes longer than a
+ * separate write.
+ */
 const AT_ONCE_BYTES = 8 * 1024;
-/** As it is read, as a part of a frame that came in pieces, and as what the state machine is given. */
+/**
+ * Received data is allocated three times: when it is read, when a split frame is reassembled, and when it is
+ * passed to the state machine.
+ */
 const COPIES_OF_RECEIVED = 3;
 const BATCH_BYTES = 256 * 1024;
-/** Places of the queue already written that may stand before they are cut off. */
+/** The number of already-written slots at the front of the queue at which the queue is compacted. */
 const SPENT_MAX = 1024;

@@ -7,15 +7,15 @@ import type { Lane } from './lane.ts';
 import { protocolVersion } from './wire.ts';
 
 /**
- * The first frame each way of a connection: the dialler's hello names the version, the cluster, itself
- * and whom it means to reach; the answer is a welcome, which names the other side, or a refusal with its
- * reason. In every version a handshake begins with the magic word and the version, so that versions
- * which understand nothing else of each other still part with a clear word.
+ * The first frame that the dialling side sends on a connection. It carries the protocol version, the cluster
+ * id, the sender and the intended receiver. The response is either a welcome, which identifies the accepting
+ * side, or a refusal with a reason. Every protocol version starts its handshake with the magic string and the
+ * version number, so that incompatible versions can still report a clear error.
  */
 
 export interface Hello {
   readonly sender: TransportIdentity;
-  /** Whom the dialler means to reach. */
+  /** The id of the replica that the dialling side intends to reach. */
   readonly receiver: NodeId;
   readonly lane: Lane;
 }
@@ -29,19 +29,19 @@ export interface OtherVersion {
   readonly otherVersion: number;
 }
 
-/** Bytes of the largest handshake body. */
+/** The size limit in bytes for the body of a handshake frame. */
 export const handshakeBytesMax = 1024;
 
 export function encodeHello(hello: Hello): Uint8Array {
   const writer = beginning();
   writeIdentity(writer, hello.sender);
   writer.name('receiver', hello.receiver);
-  // Only those who know of lanes are greeted so, and to the others a hello is what it always was.
+  // Only peers that support lanes are sent this extra field. For older releases the hello is unchanged.
   if (hello.lane === 'urgent') writer.text(URGENT);
   return writer.pack();
 }
 
-/** @throws MalformedFrame when `body` is no handshake. */
+/** @throws MalformedFrame if `body` is not a valid hello. */
 export function decodeHello(body: Uint8Array): Hello | OtherVersion {
   const reader = new HeaderReader(body);
   const count = reader.arrayLength('handshake');
@@ -57,7 +57,7 @@ export function decodeHello(body: Uint8Array): Hello | OtherVersion {
   return hello;
 }
 
-/** What the acceptor holds against the dialler; null when it is welcome. */
+/** Checks a hello on the accepting side. Returns the refusal to send, or null to accept the connection. */
 export function judgeHello(hello: Hello | OtherVersion, local: TransportIdentity): Refusal | null {
   if ('otherVersion' in hello) return otherVersion(hello.otherVersion);
   const { sender, receiver } = hello;
@@ -67,7 +67,8 @@ export function judgeHello(hello: Hello | OtherVersion, local: TransportIdentity
       message: `${sender.id} looks for ${receiver}, but this is ${local.id}: check the addresses of ${receiver} and ${local.id}`,
     };
   }
-  // Another incarnation of one's own id is another server: one may be taking the other's place.
+  // Refuse only the same id and incarnation. Another incarnation of the local id is a different server, and
+  // one of the two may be replacing the other.
   if (sameMember(sender, local)) {
     return {
       reason: 'other-receiver',
@@ -88,9 +89,10 @@ export function encodeRefusal(refusal: Refusal): Uint8Array {
 }
 
 /**
- * What the dialler makes of the answer: null when it is a welcome from whom it meant to reach.
+ * Checks the response to a hello on the dialling side. Returns null if it is a welcome from the intended
+ * receiver, and otherwise the refusal.
  *
- * @throws MalformedFrame when `body` is no handshake.
+ * @throws MalformedFrame if `body` is not a valid handshake response.
  */
 export function judgeAnswer(body: Uint8Array, receiver: NodeId, local: TransportIdentity): Refusal | null {
   const reader = new HeaderReader(body);
@@ -114,20 +116,24 @@ export function judgeAnswer(body: Uint8Array, receiver: NodeId, local: Transport
   return judgeCluster(other, local);
 }
 
-/** @throws MalformedFrame when `body` is no welcome. */
+/** @throws MalformedFrame if `body` is not a valid welcome. */
 export function decodeWelcome(body: Uint8Array): TransportIdentity {
   const reader = new HeaderReader(body);
   const count = reader.arrayLength('handshake');
   readBeginning(reader);
   const answer = reader.text('answer');
-  if (answer !== 'welcome') throw new MalformedFrame(`the answer ${JSON.stringify(answer)} to a hello`);
+  if (answer !== 'welcome')
+    throw new MalformedFrame(`unexpected response ${JSON.stringify(answer)} to a hello`);
   checkCount('welcome', count, 7);
   const identity = readIdentity(reader);
   checkEnd(reader, body);
   return identity;
 }
 
-/** Before bootstrap a replica belongs to no cluster yet, so null is no contradiction. */
+/**
+ * Refuses a peer from a different cluster. A replica has no cluster id before bootstrap, so null matches any
+ * cluster.
+ */
 function judgeCluster(other: TransportIdentity, local: TransportIdentity): Refusal | null {
   if (other.clusterId === null || local.clusterId === null || other.clusterId === local.clusterId) {
     return null;
@@ -163,7 +169,7 @@ function beginning(): HeaderWriter {
 }
 
 function readBeginning(reader: HeaderReader): number {
-  if (reader.text('magic word') !== MAGIC) throw new MalformedFrame(`does not begin with "${MAGIC}"`);
+  if (reader.text('magic string') !== MAGIC) throw new MalformedFrame(`does not begin with "${MAGIC}"`);
   return reader.integer('protocol version', 1);
 }
 
@@ -193,16 +199,16 @@ function readUrgent(reader: HeaderReader): void {
 function readReason(reader: HeaderReader): HandshakeRefusal {
   const text = reader.text('refusal reason');
   const reason = reasons.find((known) => known === text);
-  if (reason === undefined) throw new MalformedFrame(`unknown reason ${JSON.stringify(text)} of a refusal`);
+  if (reason === undefined) throw new MalformedFrame(`unknown refusal reason ${JSON.stringify(text)}`);
   return reason;
 }
 
 function checkCount(what: string, count: number, expected: number): void {
-  if (count !== expected) throw new MalformedFrame(`a ${what} of ${count} values, not ${expected}`);
+  if (count !== expected) throw new MalformedFrame(`${what} has ${count} values, expected ${expected}`);
 }
 
 function checkEnd(reader: HeaderReader, body: Uint8Array): void {
   if (reader.position !== body.length) {
-    throw new MalformedFrame(`${body.length - reader.position} bytes after a handshake`);
+    throw new MalformedFrame(`${body.length - reader.position} trailing bytes after the handshake`);
   }
 }

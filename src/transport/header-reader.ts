@@ -5,15 +5,15 @@ import { digestPattern } from './header-writer.ts';
 import { type KnownText, textAt } from './known-texts.ts';
 
 /**
- * Reads the header at the start of `bytes`, value by value, by hand: a general decoder makes whatever
- * the bytes ask for (arrays of a claimed length, extension types, nesting without end), and bytes from a
- * peer are parsed, not trusted. This one knows only what a header may hold, and takes only the form of
- * each value that the writer gives it, so equal headers are equal bytes.
+ * Reads the MessagePack header at the start of `bytes`, one value at a time. Bytes from a peer are untrusted,
+ * and a general decoder would build whatever they ask for (arrays of a claimed length, extension types,
+ * unbounded nesting). This reader supports only the types that a header can contain and accepts only the
+ * encoding that `HeaderWriter` produces, so equal headers have equal bytes.
  *
- * Every method throws MalformedFrame, and names the value by `what`.
+ * Methods throw MalformedFrame on invalid input, and use `label` to name the value in the message.
  */
 export class HeaderReader {
-  /** Where the next value begins; after the last one, where the header ends. */
+  /** The offset of the next value. After the last value, this is the end of the header. */
   position = 0;
   readonly #bytes: Uint8Array;
 
@@ -21,7 +21,10 @@ export class HeaderReader {
     this.#bytes = bytes;
   }
 
-  /** Opens an array and returns how many values it says it has. Nothing may be allocated from that. */
+  /**
+   * Reads an array header and returns the length that it claims. The length is untrusted, so callers must not
+   * allocate based on it.
+   */
   arrayLength(what: string): number {
     const first = this.#byte(what);
     if ((first & 0xf0) === 0x90) return first & 0x0f;
@@ -30,7 +33,7 @@ export class HeaderReader {
     return this.#unexpected(what, 'an array', first);
   }
 
-  /** A safe integer, `min` or more. */
+  /** Reads a safe integer that is at least `min`. */
   integer(what: string, min = 0): number {
     const value = this.#number(what, 'an integer');
     if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${what} is ${value}, not a safe integer`);
@@ -38,11 +41,11 @@ export class HeaderReader {
     return value;
   }
 
-  /** A finite number, 0 or more. */
+  /** Reads a finite, non-negative number. */
   duration(what: string): number {
     const value = this.#number(what, 'a number');
     if (!(value >= 0 && value < Number.POSITIVE_INFINITY)) {
-      throw new MalformedFrame(`${what} is ${value}, not 0 or more`);
+      throw new MalformedFrame(`${what} is ${value}, not a finite non-negative number`);
     }
     return value;
   }
@@ -54,19 +57,19 @@ export class HeaderReader {
     return this.#unexpected(what, 'true or false', first);
   }
 
-  /** Printable ASCII. */
+  /** Reads a string of printable ASCII. */
   text(what: string): string {
     return this.#text(what).text;
   }
 
-  /** A NodeId or GroupId. */
+  /** Reads a NodeId or a GroupId. */
   name(what: string): string {
     const { text: value, isName } = this.#text(what);
-    if (!isName) throw new MalformedFrame(`${what} ${JSON.stringify(value)} is no name`);
+    if (!isName) throw new MalformedFrame(`${what} ${JSON.stringify(value)} is not a valid name`);
     return value;
   }
 
-  /** An Incarnation or ClusterId. */
+  /** Reads an Incarnation or a ClusterId. */
   hexId(what: string): string {
     const { text: value, isHexId } = this.#text(what);
     if (!isHexId) {
@@ -83,7 +86,7 @@ export class HeaderReader {
     return { boot: this.integer('boot'), sequence: this.integer('sequence') };
   }
 
-  /** A SHA-256. */
+  /** Reads a SHA-256 digest in hex. */
   digest(what: string): string {
     const value = this.text(what);
     if (!digestPattern.test(value)) {
@@ -92,7 +95,7 @@ export class HeaderReader {
     return value;
   }
 
-  /** Any Unicode. */
+  /** Reads a UTF-8 string. */
   unicode(what: string): string {
     const first = this.#byte(what);
     let length = first & 0x1f;
@@ -107,7 +110,7 @@ export class HeaderReader {
     }
   }
 
-  /** Whether the next value is null; then it is passed. */
+  /** If the next value is null, skips it and returns true. */
   nothing(): boolean {
     if (this.#bytes[this.position] !== 0xc0) return false;
     this.position += 1;
@@ -132,7 +135,7 @@ export class HeaderReader {
     if (first === 0xce) return this.#shortest(this.#uint(4, what), 0x1_0000, what);
     if (first !== 0xcb) return this.#unexpected(what, expected, first);
     const value = bufferOf(this.#bytes).readDoubleBE(this.#take(8, what));
-    // msgpackr writes a number as float64 only where 32 bits of integer do not hold it.
+    // msgpackr writes a float64 only for numbers that do not fit a 32-bit integer.
     if (Number.isInteger(value) && value < 2 ** 32 && value >= -(2 ** 31)) {
       throw new MalformedFrame(`${what} is not in its shortest form`);
     }
@@ -152,7 +155,8 @@ export class HeaderReader {
 
   #take(length: number, what: string): number {
     const start = this.position;
-    if (start + length > this.#bytes.length) throw new MalformedFrame(`ends within ${what}`);
+    if (start + length > this.#bytes.length)
+      throw new MalformedFrame(`the frame ends in the middle of ${what}`);
     this.position = start + length;
     return start;
   }
@@ -169,5 +173,7 @@ export class HeaderReader {
   }
 }
 
-/** A byte-order mark is a character like others: left out, it would make two encodings of one text. */
+/**
+ * Keeps a leading byte-order mark as an ordinary character. Stripping it would give one string two encodings.
+ */
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

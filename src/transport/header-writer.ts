@@ -4,7 +4,7 @@ import { MalformedFrame } from './errors.ts';
 
 type HeaderValue = string | number | boolean | null | readonly number[] | readonly string[];
 
-/** Values that were checked and written once. */
+/** Header values that were validated and encoded once, for reuse as the prefix of many headers. */
 export interface WrittenValues {
   readonly count: number;
   readonly bytes: Uint8Array;
@@ -18,14 +18,15 @@ export const hexIdPattern = /^[0-9a-f]{16}$/;
 export const digestPattern = /^[0-9a-f]{64}$/;
 
 /**
- * Writes a header: one msgpack array of fixed positions. Its methods mirror the reader's and assert the
- * same facts, so nothing leaves that the other side would have to refuse: they throw MalformedFrame.
+ * Writes a header as one MessagePack array with fixed positions. The methods mirror those of `HeaderReader`
+ * and throw MalformedFrame for the same invalid values, so a node never sends a header that its peer would
+ * reject.
  */
 export class HeaderWriter {
   readonly #beginning: WrittenValues | null;
   readonly #values: HeaderValue[] = [];
 
-  /** @param beginning - the first values, as another writer made them. */
+  /** @param prefix - The first values of the header, already encoded by another writer. */
   constructor(beginning: WrittenValues | null = null) {
     this.#beginning = beginning;
   }
@@ -36,10 +37,10 @@ export class HeaderWriter {
     return this.#push(value);
   }
 
-  /** Finite, 0 or more; need not be an integer. */
+  /** Writes a finite, non-negative number, which need not be an integer. */
   duration(what: string, value: number): this {
     if (!(value >= 0 && value < Number.POSITIVE_INFINITY)) {
-      throw new MalformedFrame(`${what} is ${value}, not 0 or more`);
+      throw new MalformedFrame(`${what} is ${value}, not a finite non-negative number`);
     }
     return this.#push(value);
   }
@@ -48,13 +49,17 @@ export class HeaderWriter {
     return this.#push(value);
   }
 
-  /** What is not printable ASCII is replaced by `?`, and what is beyond 255 characters is left out. */
+  /**
+   * Writes a string, truncated to 255 characters, with every character that is not printable ASCII replaced
+   * by `?`.
+   */
   text(value: string): this {
     return this.#push(value.slice(0, TEXT_BYTES_MAX).replaceAll(/[^ -~]/g, '?'));
   }
 
   name(what: string, value: string): this {
-    if (!namePattern.test(value)) throw new MalformedFrame(`${what} ${JSON.stringify(value)} is no name`);
+    if (!namePattern.test(value))
+      throw new MalformedFrame(`${what} ${JSON.stringify(value)} is not a valid name`);
     return this.#push(value);
   }
 
@@ -84,25 +89,25 @@ export class HeaderWriter {
     return this.#push(null);
   }
 
-  /** The caller has checked it. */
+  /** Writes a string that the caller has already validated. */
   checkedText(value: string): this {
     return this.#push(value);
   }
 
-  /** The caller has checked them: Unicode without lone surrogates. */
+  /** Writes an array of strings. The caller must have checked that they contain no lone surrogates. */
   texts(values: readonly string[]): this {
     return this.#push(values);
   }
 
-  /** The caller has checked them: integers, 0 or more. */
+  /** Writes an array of numbers. The caller must have checked that they are non-negative integers. */
   integers(values: readonly number[]): this {
     return this.#push(values);
   }
 
   /**
-   * The header's bytes, and `payloads` behind them.
+   * Returns the encoded header followed by `payloads`.
    *
-   * @param headroomBytes - left unset before the first one.
+   * @param headroomBytes - The number of uninitialized bytes to reserve before the header.
    */
   pack(payloads: readonly Uint8Array[] = [], headroomBytes = 0): Uint8Array {
     bytes.clear();
@@ -111,7 +116,7 @@ export class HeaderWriter {
     return bytes.framed(headroomBytes, payloads);
   }
 
-  /** Its values, for many headers to begin with. */
+  /** Encodes the values written so far, for reuse as the prefix of other headers. */
   written(): WrittenValues {
     bytes.clear();
     this.#writeValues();

@@ -1,5 +1,5 @@
 /**
- * How replicas reach each other, and the contract for writing another way.
+ * The transports that connect replicas, and the contract for implementing a custom one.
  *
  * @module kontiki/transport
  */

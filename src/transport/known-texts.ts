@@ -1,7 +1,7 @@
 import { bufferOf } from '../doors/buffer-of.ts';
 import { hexIdPattern, namePattern } from './header-writer.ts';
 
-/** Printable ASCII, and what else it is. */
+/** A printable ASCII string, with cached results of the name and hex-id checks. */
 export interface KnownText {
   readonly text: string;
   readonly isName: boolean;
@@ -9,10 +9,12 @@ export interface KnownText {
 }
 
 /**
- * The text of the bytes `from` (inclusive) to `to` (exclusive); null where they are not printable ASCII.
+ * Decodes the bytes from `from` (inclusive) to `to` (exclusive) as a string. Returns null if they are not
+ * printable ASCII.
  *
- * Headers say the same few names again and again, and to make a string and check it costs more than the rest of one. So recent
- * ones are kept, in a table that never grows. All bytes are compared: whoever makes two meet in one slot gains nothing but the slow way.
+ * Headers repeat the same few names, and creating and validating a string costs more than the rest of
+ * decoding a header. Recent strings are therefore cached in a fixed-size table. A lookup compares every byte,
+ * so a deliberate hash collision causes only a cache miss.
  */
 export function textAt(bytes: Uint8Array, from: number, to: number): KnownText | null {
   let slot = to - from;
@@ -34,7 +36,7 @@ function standsAt(text: string, bytes: Uint8Array, from: number): boolean {
 }
 
 const SLOTS = 4096;
-/** The last ones: names that belong together begin alike. */
+/** The number of trailing bytes to hash. Related names tend to share a prefix and differ at the end. */
 const HASHED_BYTES = 4;
 const slots = new Array<KnownText | undefined>(SLOTS).fill(undefined);
 const printable = /^[ -~]*$/;

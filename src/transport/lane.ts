@@ -1,15 +1,16 @@
 import type { Message } from '../raft/message.ts';
 
 /**
- * Two replicas talk on two connections each way, when both know of the second one. What keeps a cluster led, heartbeats
- * and votes above all, is small, and must not stand behind megabytes that a slow link carries for seconds.
+ * One of the two connections that a replica opens to each peer, if both sides support the second one.
+ * Heartbeats, votes and other small messages use the `urgent` lane, so that they do not wait behind megabytes
+ * of data on a slow link and cause elections.
  */
 export type Lane = 'data' | 'urgent';
 
 /**
- * What may be large, and what asks whether that came, which has to come after it. All the rest is a few hundred bytes.
- * Between the lanes there is no order, and none is needed: to the core, a message that comes late or before its time
- * is one of a network that reorders.
+ * Chooses the lane for a message. Kinds that can be large use the `data` lane, including the empty probes of
+ * those kinds, which must arrive after the data that they ask about. All other messages are a few hundred
+ * bytes. Messages are not ordered across lanes, which is safe because the Raft core tolerates reordering.
  */
 export function laneOf({ kind }: Message): Lane {
   return mayBeLarge.includes(kind) ? 'data' : 'urgent';

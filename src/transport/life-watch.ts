@@ -2,33 +2,40 @@ import type { Clock, TimerHandle } from '../doors/clock.ts';
 import type { FramedSocket } from './framed-socket.ts';
 import { lifeFrame } from './tcp-context.ts';
 
-/** What is asked of the connection. */
+/** The part of a `FramedSocket` that the keep-alive check uses. */
 export type WatchedSocket = Pick<FramedSocket, 'queuedBytes' | 'takenBytes' | 'write' | 'destroy'>;
 
-/** How often was sent on connections that one owner uses together. */
+/** A count of sends, shared by connections that one owner uses together. */
 export interface Use {
   sends: number;
 }
 
 /**
- * Asks the other side of a connection for signs of life, while it is in use, and ends the connection when none comes: a
- * machine that is gone closes nothing, and the kernel would go on taking bytes for it for minutes.
+ * Pings the other side of a connection while the connection is in use, and closes it if no reply arrives. A
+ * machine that disappears does not close its sockets, and the local kernel would keep accepting data for it
+ * for minutes.
  */
 export class LifeWatch {
   readonly #socket: WatchedSocket;
   readonly #settings: { readonly clock: Clock; readonly keepAliveMs: number };
   readonly #use: Use;
-  /** `sends` at the last question. While nothing is sent none is asked: an idle connection costs nothing. */
+  /**
+   * The value of `sends` at the last tick. No ping is sent while it is unchanged, so an idle connection
+   * causes no traffic.
+   */
   #sends: number;
   #timer: TimerHandle | null = null;
   #asked = 0;
   #heard = 0;
-  /** Questions since the last answer. */
+  /** The number of pings sent since the last reply. */
   #unanswered = 0;
-  /** `takenBytes` at the last question. */
+  /** The socket's `flushedBytes` at the last tick. */
   #takenBytes = 0;
 
-  /** @param use - shared by connections that take each other's place: all are asked while any is sent to. */
+  /**
+   * @param activity - Shared by connections that can replace each other, so that all of them are pinged while
+   *   any of them is in use.
+   */
   constructor(
     socket: WatchedSocket,
     settings: { readonly clock: Clock; readonly keepAliveMs: number },
@@ -44,7 +51,10 @@ export class LifeWatch {
     return this.#asked > 0;
   }
 
-  /** Signs of life that nobody asked for, at the least: each question has one answer, which may be on its way. */
+  /**
+   * A lower bound on the number of keep-alive frames that the peer sent without being pinged. Each ping gets
+   * one reply, which may still be in flight.
+   */
   get unasked(): number {
     return this.#heard - this.#asked;
   }
@@ -70,12 +80,13 @@ export class LifeWatch {
 
   #ask(): void {
     const socket = this.#socket;
-    // Ticks are counted, not time: after a pause of this process the answers wait to be read first. A
-    // full queue that moves is life too, however far behind it the question stands.
+    // Count ticks and not elapsed time, so that after a pause of this process the waiting replies are read
+    // before the connection times out. A send queue that is draining also shows that the peer is alive, even
+    // if the ping is still far back in it.
     const moved = socket.queuedBytes > 0 && socket.takenBytes > this.#takenBytes;
     if (moved) this.#unanswered = 0;
     if (this.#unanswered >= SILENT_TICKS_MAX) {
-      socket.destroy(`no sign of life for ${SILENT_TICKS_MAX * this.#settings.keepAliveMs} ms`);
+      socket.destroy(`no keep-alive reply for ${SILENT_TICKS_MAX * this.#settings.keepAliveMs} ms`);
       return;
     }
     if (this.#use.sends !== this.#sends || this.#unanswered > 0) {

@@ -19,34 +19,37 @@ import { ServedClients } from './served-clients.ts';
 import { decodeEnvelope, encodeEnvelope } from './wire.ts';
 
 export interface MemoryNetworkOptions {
-  /** With a clock, messages arrive `latencyMs` later by it; without one, in a microtask. */
+  /** If set, messages arrive after `latencyMs` on this clock. Otherwise they arrive in a microtask. */
   readonly clock?: Clock | undefined;
-  /** Milliseconds; default 0. */
+  /** The delivery delay in milliseconds. Default 0. */
   readonly latencyMs?: number | undefined;
 }
 
-/** One direction between two addresses. */
+/** A one-way link between two addresses. */
 export interface MemoryLink {
   readonly from: string;
   readonly to: string;
 }
 
-/** Endpoints of one process that reach each other by address; any text is an address. */
+/** An in-process network whose endpoints reach each other by address. Any string is a valid address. */
 export interface MemoryNetwork {
-  /** A new endpoint. An address is free again once the endpoint that opened it is closed. */
+  /** Creates an endpoint. An address can be reused after the endpoint that opened it is closed. */
   transport(address: string): Transport;
-  /** How clients reach these endpoints: `connect({ members, doors: { dial: network.dial } })`. Cuts do not concern them. */
+  /**
+   * Connects clients to these endpoints: `connect({ members, platform: { dial: network.dial } })`. `cut` does
+   * not affect client connections.
+   */
   readonly dial: Dial;
-  /** Drops what is sent this way from now on. What is under way arrives. */
+  /** Drops all messages sent over this link from now on. Messages already in flight still arrive. */
   cut(link: MemoryLink): void;
   heal(link: MemoryLink): void;
 }
 
 /**
- * Replicas in one process. Every envelope goes through the wire codec, so nothing is shared by
- * reference, and what the format forbids fails here as it would on a socket.
+ * Creates a network for replicas that run in one process. Every envelope passes through the wire codec, so
+ * nothing is shared by reference, and a message that the format forbids fails as it would over a socket.
  *
- * @throws TransportFailed with every mistake in the options.
+ * @throws TransportFailed if the options are invalid. The message lists every problem.
  */
 export function memoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork {
   const endpoints = new Map<string, MemoryTransport>();
@@ -70,7 +73,7 @@ export function memoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork
     dial: ({ address }, { group }, owner) =>
       connectPair(owner, { toReplica: fabric.later, toClient: fabric.later }, () => {
         const endpoint = endpoints.get(address);
-        return endpoint === undefined ? `nobody listens at ${address}` : endpoint.reachedBy(group);
+        return endpoint === undefined ? `no endpoint is listening at ${address}` : endpoint.reachedBy(group);
       }),
     cut: (link) => void cuts.add(linkKey(link)),
     heal: (link) => void cuts.delete(linkKey(link)),
@@ -103,7 +106,7 @@ class MemoryTransport implements Transport {
 
   async open(local: LocalEndpoint): Promise<void> {
     if (this.#local || this.#closed) {
-      throw new TransportFailed('this transport was opened before; make a new one for every open');
+      throw new TransportFailed('this transport has already been opened; create a new one for each open');
     }
     if (this.#fabric.endpoints.has(this.address)) {
       throw new TransportFailed(
@@ -119,7 +122,7 @@ class MemoryTransport implements Transport {
     this.#clients.serve(group, accept);
   }
 
-  /** A client that wants to use the log of this group. */
+  /** Handles a connection attempt by a client of `group`. */
   reachedBy(group: GroupId): Reached {
     return this.#clients.reach(group, { address: this.address, identity: this.#identity });
   }
@@ -149,7 +152,7 @@ class MemoryTransport implements Transport {
     if (bytes) this.#deliver(receiver, bytes);
   }
 
-  /** Whoever looks for this endpoint here has found it. */
+  /** Treats every open endpoint that lists this one as a peer, and can reach it, as connected. */
   callers(): TransportIdentity[] {
     const id = this.#identity?.id ?? '';
     return [...this.#fabric.endpoints.values()].flatMap((one) => {
@@ -208,7 +211,7 @@ class MemoryTransport implements Transport {
   #arrive(bytes: Uint8Array): void {
     if (this.#closed || !this.#local) return;
     const envelope = decodeEnvelope(bytes);
-    // Whoever answers at an address need not be whom the sender means.
+    // The replica at an address may not be the one that the sender intended.
     if (envelope.to.id !== this.#identity?.id) return;
     this.#counters.messagesReceived += 1;
     this.#counters.bytesReceived += bytes.length;

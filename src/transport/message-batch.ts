@@ -2,12 +2,12 @@ import { MalformedFrame } from './errors.ts';
 import { frameHeadBytes, readUint32, sealFrame, writeUint32 } from './frame.ts';
 import type { FramedSocket } from './framed-socket.ts';
 
-/** Before each message stands its length, as uint32. */
+/** The size of the length prefix (uint32) before each message in a batch. */
 export const messageHeadBytes = 4;
 
 /**
- * What a client and a replica say to each other in one turn of the event loop is one frame: most of their messages are small, and
- * a frame costs more than they do.
+ * Combines the messages sent between a client and a replica in one event-loop turn into a single frame. Most
+ * of these messages are small, and cost less to send than a frame does.
  */
 export class MessageBatch {
   readonly #socket: FramedSocket;
@@ -24,11 +24,12 @@ export class MessageBatch {
 
   add(message: Uint8Array): void {
     const bytes = messageHeadBytes + message.length;
-    // Of what is large each is a frame of its own, so that a frame is no larger than the largest message makes it.
+    // A large message gets its own frame, so that batching never makes a frame larger than the largest
+    // message needs.
     if (this.#bytes + bytes > BATCH_BYTES_MAX) this.flush();
     this.#messages.push(message);
     this.#bytes += bytes;
-    // Behind everything that this turn has settled already.
+    // Flush after the promise callbacks already queued in this event-loop turn, which may add more messages.
     if (this.#messages.length === 1) process.nextTick(() => this.flush());
   }
 
@@ -48,17 +49,21 @@ export class MessageBatch {
   }
 }
 
-/** Every node takes frames that are larger. */
+/** The size limit of a batch. Every node accepts frames larger than this. */
 const BATCH_BYTES_MAX = 64 * 1024;
 
-/** The messages of a frame's body, one after the other. @throws MalformedFrame */
+/**
+ * Calls `receive` with each message in the body of a batch frame, in order.
+ *
+ * @throws MalformedFrame
+ */
 export function eachMessage(body: Uint8Array, receive: (message: Uint8Array) => void): void {
   const { buffer, byteOffset } = body;
   let at = 0;
   while (at < body.length) {
     const from = at + messageHeadBytes;
     const to = from > body.length ? Number.POSITIVE_INFINITY : from + readUint32(body, at);
-    if (to > body.length) throw new MalformedFrame('a message that ends behind its frame');
+    if (to > body.length) throw new MalformedFrame('a message extends past the end of its frame');
     receive(new Uint8Array(buffer, byteOffset + from, to - from));
     at = to;
   }

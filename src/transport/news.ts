@@ -2,18 +2,19 @@ import type { Clock } from '../doors/clock.ts';
 import type { NodeId } from '../raft/identity.ts';
 import type { TransportEvent } from './contract.ts';
 
-/** What is still so is told again after this time. */
+/** An event that keeps occurring is emitted again after this interval. */
 const TOLD_AGAIN_AFTER_MS = 60 * 60_000;
-/** So many are remembered; beyond it the one told longest ago is news again. */
+/** The number of distinct events to track. Beyond it, the oldest is evicted and can be emitted again. */
 const REMEMBERED_MAX = 256;
 
 /**
- * What an operator has not heard yet. Whoever is refused, or cannot be reached, tries again for ever, a stray member of
- * another cluster several times a second: that is told once, and then now and then. The counters count all of it.
+ * Suppresses repeated transport events. A refused or failed connection is retried forever, several times a
+ * second in the case of a stray member of another cluster. Each such event is emitted once and then only
+ * occasionally. The transport's counters still count every occurrence.
  */
 export class News {
   readonly #clock: Clock;
-  /** When each was told, the oldest first. */
+  /** The time at which each event was last emitted, oldest first. */
   readonly #told = new Map<string, number>();
 
   constructor(clock: Clock) {
@@ -35,13 +36,16 @@ export class News {
     return true;
   }
 
-  /** There is a connection with this peer: whatever goes wrong from now on is news. */
+  /** Called when a connection with `peer` succeeds, so that its next failure is emitted. */
   forget(peer: NodeId): void {
     for (const key of this.#told.keys()) if (key.startsWith(`${peer} `)) this.#told.delete(key);
   }
 }
 
-/** Without the port: a stranger comes from another one each time. */
+/**
+ * Returns the key that identifies repeats of an event. It omits the port, because each inbound connection
+ * comes from a different one.
+ */
 function keyOf(event: Exclude<TransportEvent, { readonly kind: 'connected' }>): string {
   const { kind, peer, reason } = event;
   if (kind === 'disconnected') return `${peer} ${kind} ${reason}`;

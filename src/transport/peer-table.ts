@@ -3,10 +3,10 @@ import type { Envelope } from '../raft/message.ts';
 import type { Peer } from './contract.ts';
 
 /**
- * Where a message to this peer goes, for a transport without connections of its own: to the first of its addresses where the
- * peer answers, and to its first one while it answers nowhere.
+ * Chooses the address for a message to `peer`, in a transport that has no connections. Returns the first of
+ * the peer's addresses at which it responds, or its primary address if it responds at none.
  *
- * @param answersAt - who would answer at an address now; null: nobody.
+ * @param identityAt - Returns the replica currently reachable at an address, or null if there is none.
  */
 export function whereToFind(peer: Peer, answersAt: (address: string) => MemberId | null): string {
   const { id, incarnation, address, otherAddresses = [] } = peer;
@@ -18,17 +18,17 @@ export function whereToFind(peer: Peer, answersAt: (address: string) => MemberId
   return otherAddresses.find(isThere) ?? address;
 }
 
-/** Whom an endpoint may send to: what `setPeers` was last told, and the addressing rule of `send`. */
+/** The peers last passed to `Transport.setPeers`, and the lookup rule that `Transport.send` uses. */
 export class PeerTable {
   #peers: readonly Peer[] = [];
-  /** In the order told. */
+  /** The peers grouped by id, in the order given. */
   readonly #named = new Map<NodeId, Peer[]>();
 
   get peers(): readonly Peer[] {
     return this.#peers;
   }
 
-  /** Returns false, and changes nothing, when it is the list that it has: lists are told often. */
+  /** Replaces the peer list. Returns false and does nothing if the list is unchanged, which is common. */
   set(peers: readonly Peer[]): boolean {
     if (peers.length === this.#peers.length && peers.every((peer, at) => samePeer(peer, this.#peers[at]))) {
       return false;
@@ -48,7 +48,7 @@ export class PeerTable {
     return true;
   }
 
-  /** Whether somebody of this id is looked for at this address. */
+  /** Whether a peer with this id has `address` as its primary or a fallback address. */
   looksFor(id: NodeId, address: string): boolean {
     return (this.#named.get(id) ?? []).some(
       (peer) => peer.address === address || peer.otherAddresses?.includes(address),

@@ -4,7 +4,7 @@ import type { AcceptClient, ChannelOwner, ClientChannel } from './client-channel
 import type { TransportIdentity } from './contract.ts';
 import { defaultFrameBytesMax } from './frame.ts';
 
-/** The clients of an endpoint without sockets, and the groups whose logs they may use. */
+/** Tracks the connected clients of an endpoint that has no sockets, and the groups that they may use. */
 export class ServedClients {
   readonly #groups = new Map<GroupId, AcceptClient>();
   readonly #channels = new Set<ClientChannel>();
@@ -13,7 +13,7 @@ export class ServedClients {
     this.#groups.set(group, accept);
   }
 
-  /** A client that wants to use the log of this group. */
+  /** Handles a connection attempt by a client of `group`. */
   reach(
     group: GroupId,
     endpoint: { readonly address: string; readonly identity: TransportIdentity | null },

@@ -7,13 +7,13 @@ import { encodeFrame } from './frame.ts';
 import { News } from './news.ts';
 import type { TcpSettings } from './tcp-settings.ts';
 
-/** What the connections of one endpoint share. */
+/** The state shared by all connections of one TCP endpoint. */
 export class TcpContext {
   readonly settings: TcpSettings;
   readonly counters: Counters;
-  /** Who takes clients, by the group whose log they want to use. */
+  /** The callback that accepts clients, for each group that serves them. */
   readonly servedGroups: ReadonlyMap<GroupId, AcceptClient>;
-  /** As last set; handshakes tell it. */
+  /** The current local identity, which is sent in handshakes. */
   identity: TransportIdentity;
   readonly #local: LocalEndpoint;
   readonly #news: News;
@@ -36,16 +36,16 @@ export class TcpContext {
     this.#local.receive(envelope);
   }
 
-  /** Unless it was told already. */
+  /** Emits an event, unless the same event was emitted recently. */
   tell(event: TransportEvent): void {
     if (this.#news.isNews(event)) this.#local.observe(event);
   }
 
-  /** A handshake with this peer succeeded, whoever dialled. */
+  /** Records a successful handshake with `peer`, in either direction. */
   welcomed(peer: NodeId): void {
     this.#news.forget(peer);
   }
 }
 
-/** Asks for a sign of life, and is one. */
+/** An empty frame, used as both the keep-alive ping and its reply. */
 export const lifeFrame: Uint8Array = encodeFrame(new Uint8Array(0));

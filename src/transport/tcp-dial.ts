@@ -14,15 +14,16 @@ import type { TlsLinks } from './tls.ts';
 
 export interface TcpDialSettings {
   readonly clock: Clock;
-  /** null: connections are plain. */
+  /** Null if connections are not encrypted. */
   readonly tls: TlsLinks | null;
   readonly handshakeTimeoutMs: number;
   readonly keepAliveMs: number;
 }
 
 /**
- * Reaches replicas at the endpoints of `tcpTransport`. One client's connections are watched together: machines that lose their
- * power at once are missed at once, and not each when its turn comes.
+ * Returns a `Dial` that connects a client to replicas that use `tcpTransport`. All connections of one client
+ * are pinged while any of them is in use. If several machines lose power together, the client therefore
+ * detects all the failures at once, and not one by one as it fails over.
  */
 export function tcpDial(settings: TcpDialSettings): Dial {
   const use = { sends: 0 };
@@ -61,8 +62,7 @@ class TcpDialled implements DialledChannel {
     socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS);
     this.#socket = new FramedSocket(socket, newCounters(), {
       onFrame: (body) => this.#onFrame(body),
-      onMalformed: (reason) =>
-        this.#socket.destroy(`what answers there is no replica of kontiki's: ${reason}`),
+      onMalformed: (reason) => this.#socket.destroy(`the server is not a kontiki replica: ${reason}`),
       onClosed: (reason) => this.#onClosed(reason),
     });
     this.#batch = new MessageBatch(this.#socket);
@@ -71,7 +71,7 @@ class TcpDialled implements DialledChannel {
       this.#socket.write(encodeFrame(encodeClientHello(call.hello)));
     });
     this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
-      this.#socket.destroy(`no answer within ${handshakeTimeoutMs} ms`);
+      this.#socket.destroy(`no response within ${handshakeTimeoutMs} ms`);
     });
   }
 
@@ -110,7 +110,8 @@ class TcpDialled implements DialledChannel {
     const answer = decodeClientAnswer(body);
     const { id } = this.#call;
     if ('refused' in answer) this.#socket.destroy(answer.refused);
-    else if (answer.id !== id) this.#socket.destroy(`${answer.id} answers there, and not ${id}`);
+    else if (answer.id !== id)
+      this.#socket.destroy(`expected ${id} at this address, but ${answer.id} answered`);
     else {
       this.#isOpen = true;
       this.#clock.clearTimer(this.#timer);
@@ -128,5 +129,8 @@ class TcpDialled implements DialledChannel {
   }
 }
 
-/** For a connection that nobody uses, lest something on the way has forgotten it. */
+/**
+ * The idle time before TCP keep-alive probes start, so that a NAT or firewall does not drop an unused
+ * connection.
+ */
 const KEEP_ALIVE_AFTER_MS = 60_000;

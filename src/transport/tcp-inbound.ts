@@ -21,27 +21,28 @@ import { lifeFrame, type TcpContext } from './tcp-context.ts';
 import { TcpServedClient } from './tcp-served-client.ts';
 import { decodeEnvelope } from './wire.ts';
 
-/** What the endpoint hears of a connection it accepted. */
+/** The callbacks through which an accepted connection notifies its endpoint. */
 export interface InboundOwner {
-  /** The handshake succeeded: `inbound.sender` is known, or it is a client. */
+  /** Called when the handshake succeeds. Either `inbound.sender` or `inbound.client` is then set. */
   onWelcomed(inbound: TcpInbound): void;
-  /** Why no client more is let in; null: there is room. */
+  /** Returns a refusal message if the client limit has been reached, and otherwise null. */
   clientsFull(): string | null;
   onClosed(inbound: TcpInbound): void;
 }
 
 /**
- * A connection that a peer dialled, to send to this side; nothing is answered on it but signs of life. Or one of a client, from
- * its hello on.
+ * An accepted connection. A peer uses it only to send, and this side writes nothing after the handshake
+ * except keep-alive frames. If the hello comes from a client, the connection is served by a
+ * `TcpServedClient`.
  */
 export class TcpInbound {
-  /** Who dialled; null until the handshake succeeded. */
+  /** The peer that opened the connection. Null until the handshake succeeds. */
   sender: ReplicaId | null = null;
-  /** What comes on it. */
+  /** The lane that the peer named in its hello. */
   lane: Lane = 'data';
-  /** null unless a client dialled, and is served. */
+  /** Set if the connection belongs to an accepted client. */
   client: TcpServedClient | null = null;
-  /** The sender as it was when it spoke last: it may have come into a cluster since it dialled. */
+  /** The sender's identity in its latest message. The sender may have joined a cluster since it connected. */
   #from: ReplicaId | null = null;
   #clusterId: ClusterId | null = null;
   readonly #context: TcpContext;
@@ -68,12 +69,12 @@ export class TcpInbound {
     });
   }
 
-  /** null until the handshake succeeded. */
+  /** The peer's latest identity. Null until the handshake succeeds. */
   get caller(): TransportIdentity | null {
     return this.#from === null ? null : { ...this.#from, clusterId: this.#clusterId };
   }
 
-  /** Tells of a refusal and drops the connection without a word to the other side. */
+  /** Emits a `refused` event and closes the connection without sending a response. */
   refuse(reason: HandshakeRefusal, message: string): void {
     if (!this.#refused) this.#tellRefusal(null, reason, message);
     this.destroy(message);
@@ -113,10 +114,10 @@ export class TcpInbound {
     if (sender !== null) this.#context.welcomed(sender.id);
     this.#socket.acceptBodiesUpTo(settings.frameBytesMax);
     this.#socket.write(encodeFrame(encodeWelcome(identity)));
-    // A sign of life that nobody asked for: to a dialler that knows of lanes it says that this side does too, to any
-    // other it is one answer more. The welcome itself has no room for news: earlier releases refuse a longer one.
+    // Unsolicited keep-alive frames advertise optional features, because older releases reject a welcome with
+    // extra fields. The first frame advertises lanes. An older peer treats it as one more keep-alive reply.
     this.#socket.write(lifeFrame);
-    // And a second one: this side takes proposals that are handed on. A third: and words between hosts.
+    // The second frame advertises support for forwarded proposals, and the third for host heartbeats.
     this.#socket.write(lifeFrame);
     this.#socket.write(lifeFrame);
     this.#owner.onWelcomed(this);
@@ -150,7 +151,10 @@ export class TcpInbound {
     return new TcpServedClient(this.#socket, accept);
   }
 
-  /** Told why. The handshake's timer stays: it ends the connection if the other side does not. */
+  /**
+   * Sends a refusal to the other side. The handshake timer keeps running, and closes the connection if the
+   * other side does not.
+   */
   #turnAway(peer: NodeId | null, { reason, message }: Refusal, told: Uint8Array): void {
     this.#tellRefusal(peer, reason, message);
     this.#socket.end(encodeFrame(told));
@@ -163,21 +167,26 @@ export class TcpInbound {
   }
 
   #answerLife(): void {
-    // One who asks and never reads the answers must not make them pile up.
-    if (this.#socket.queuedBytes > UNREAD_BYTES_MAX) this.destroy('the other side does not read');
+    // Keep replies from piling up for a peer that pings but never reads.
+    if (this.#socket.queuedBytes > UNREAD_BYTES_MAX) this.destroy('the other side is not reading');
     else this.#socket.write(lifeFrame);
   }
 
   #onEnvelope(body: Uint8Array, sender: NodeId): void {
     const envelope = decodeEnvelope(body);
     const { counters, identity } = this.#context;
-    // The handshake said who speaks and to whom; an envelope that says otherwise is forged or astray. The
-    // incarnation may have become another since: a replica that reopened its storage keeps its connections.
+    // The handshake fixed the ids of sender and receiver, so an envelope with other ids is forged or
+    // misrouted. The incarnation is not checked, because a replica keeps its connections when it reopens its
+    // storage, which may give it a new incarnation.
     if (envelope.from.id !== sender) {
-      throw new MalformedFrame(`an envelope from ${envelope.from.id} on the connection of ${sender}`);
+      throw new MalformedFrame(
+        `received an envelope from ${envelope.from.id} on the connection of ${sender}`,
+      );
     }
     if (envelope.to.id !== identity.id) {
-      throw new MalformedFrame(`an envelope to ${envelope.to.id} on a connection to ${identity.id}`);
+      throw new MalformedFrame(
+        `received an envelope for ${envelope.to.id} on a connection to ${identity.id}`,
+      );
     }
     counters.messagesReceived += 1;
     this.#from = envelope.from;
@@ -187,7 +196,7 @@ export class TcpInbound {
 
   #onMalformed(reason: string): void {
     if (this.sender === null && this.client === null) {
-      this.refuse('not-kontiki', `no handshake of Kontiki's: ${reason}`);
+      this.refuse('not-kontiki', `not a Kontiki handshake: ${reason}`);
       return;
     }
     this.#context.counters.badFrames += 1;

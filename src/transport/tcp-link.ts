@@ -8,28 +8,29 @@ import type { TcpContext } from './tcp-context.ts';
 import { type Ending, TcpOutbound } from './tcp-outbound.ts';
 
 /**
- * Whom a link reaches: whoever has the id at the address. Its incarnation is no matter: two entries that
- * differ in nothing else mean one process, before and after it was emptied, and one link serves both.
+ * The destination of a link: a replica id at an address. The incarnation is ignored. Two peers that differ
+ * only in incarnation are the same process before and after its storage was wiped, so one link serves both.
  */
 export interface LinkTarget {
   readonly id: NodeId;
   readonly address: string;
 }
 
-/** What the endpoint hears of a link. It may close it. */
+/** The callbacks through which a link notifies its endpoint. A callback may close the link. */
 export interface LinkOwner {
   onWelcomed(): void;
-  /** An attempt came to nothing. */
+  /** Called when a connection attempt fails. */
   onFailed(): void;
 }
 
 /**
- * The way to one peer, which this side dials and sends on; what the peer sends comes on what it dials. So each
- * direction has one owner, who alone decides when to give up and dial again, and two replicas that dial each other at
- * the same moment need no rule for whose connection wins.
+ * The outbound connections to one peer. This side dials them and sends on them, and the peer sends on
+ * connections that it dials itself. Each direction therefore has one owner that decides when to reconnect,
+ * and two replicas that dial each other simultaneously need no tie-breaking rule.
  *
- * The connection for data is the link: it is told when it comes and goes. The one for urgent messages stands beside
- * it, and only there: a peer that could be heard but sent nothing would be led by a leader that gets nothing done.
+ * The data connection determines whether the link is up, and only it emits events. The urgent connection
+ * exists only while the data connection does. Otherwise a leader could stay in power through heartbeats while
+ * it is unable to replicate entries.
  */
 export class TcpLink {
   readonly peer: LinkTarget;
@@ -38,14 +39,16 @@ export class TcpLink {
   #data: TcpOutbound | null = null;
   #urgent: TcpOutbound | null = null;
   #closed = false;
-  /** Until the next attempt for data or, while that is ready, for the urgent lane. */
+  /**
+   * The timer for the next attempt to open the data connection or, once that is ready, the urgent connection.
+   */
   #timer: TimerHandle | null = null;
-  /** Attempts since the last handshake that succeeded. */
+  /** The number of failed attempts since the last successful handshake. */
   #failures = 0;
-  /** When the last one began. */
+  /** The time at which the last attempt started. */
   #dialledAt = 0;
 
-  /** It waits for `wake`. */
+  /** Creates an idle link, which does not connect until `wake` is called. */
   constructor(context: TcpContext, peer: LinkTarget, owner: LinkOwner) {
     this.#context = context;
     this.peer = peer;
@@ -56,12 +59,15 @@ export class TcpLink {
     return this.#data?.ready === true;
   }
 
-  /** Who was there when the present connection was made; null while there is none. */
+  /** The peer's incarnation at the time of the current connection's handshake. Null while disconnected. */
   get answeredBy(): Incarnation | null {
     return this.#data?.answeredBy?.incarnation ?? null;
   }
 
-  /** Whether it may be sent now: an earlier release drops the connection on which it hears what it does not know. */
+  /**
+   * Whether the connected peer supports this kind of message. An older release closes the connection when it
+   * receives an unknown kind.
+   */
   understands({ kind }: Message, lane: Lane): boolean {
     const connection = this.#connectionFor(lane);
     if (kind === 'HostWord') return connection?.takesHostWords === true;
@@ -73,17 +79,20 @@ export class TcpLink {
     return (this.#data?.queuedBytes ?? 0) + (this.#urgent?.queuedBytes ?? 0);
   }
 
-  /** What waits before a message of this lane. */
+  /** The number of queued bytes that a new message on `lane` would wait behind. */
   queuedBytesBefore(lane: Lane): number {
     return this.#connectionFor(lane)?.queuedBytes ?? 0;
   }
 
-  /** Only when `ready`. */
+  /** Sends a frame. Call it only when `ready` is true. */
   send(frame: Uint8Array, lane: Lane): void {
     this.#connectionFor(lane)?.send(frame);
   }
 
-  /** The peer was heard, or nothing was dialled yet: if this side waits to dial, now is the time. */
+  /**
+   * Connects immediately, skipping any backoff, unless a connection is open or being opened. Called to start
+   * the link, and when the peer has connected to this side.
+   */
   wake(): void {
     if (this.#closed || this.#data) return;
     this.#failures = 0;
@@ -128,7 +137,9 @@ export class TcpLink {
     this.#context.tell({ kind: 'connected', peer: this.peer.id });
   }
 
-  /** Nothing is told of this connection: without it all goes by the other one. */
+  /**
+   * Opens the urgent connection. It emits no events, because without it all messages use the data connection.
+   */
   #dialUrgent(): void {
     this.#clearTimer();
     const { id, address } = this.peer;
@@ -151,9 +162,9 @@ export class TcpLink {
 
   #onEnded({ reason, wasReady, refusal, malformed }: Ending): void {
     this.#data = null;
-    this.#urgent?.close('the connection for data ended');
+    this.#urgent?.close('the data connection closed');
     if (this.#closed) return;
-    // Before anything is told: whoever is told may close this link.
+    // Schedule the retry before any callback runs, because a callback may close this link.
     const pauseMs = backoffMs(this.#context.settings, this.#failures);
     this.#failures += 1;
     this.#later(Math.max(0, pauseMs - this.#waitedMs(wasReady)), () => this.#dial());
@@ -170,7 +181,10 @@ export class TcpLink {
     this.#context.tell({ kind: 'disconnected', peer: id, reason: told });
   }
 
-  /** An attempt that nothing answered was a wait itself: so a machine that is back is found as soon as a process that is. */
+  /**
+   * Returns the time to deduct from the backoff. An attempt that timed out has already waited, so a rebooted
+   * machine is found again as quickly as a restarted process.
+   */
   #waitedMs(wasReady: boolean): number {
     const { clock, handshakeTimeoutMs } = this.#context.settings;
     return !wasReady && clock.now() - this.#dialledAt >= handshakeTimeoutMs ? handshakeTimeoutMs : 0;

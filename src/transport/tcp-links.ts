@@ -4,16 +4,16 @@ import type { TcpContext } from './tcp-context.ts';
 import { type LinkTarget, TcpLink } from './tcp-link.ts';
 
 /**
- * The connections that one endpoint dials: for each peer one, wherever the peer is found. An address is a hint, and who
- * answers there says who it is. The first address is dialled alone for as long as it does not fail, then the next one too,
- * and so on; once the peer is found, nobody dials the others any more.
+ * The outbound links of one endpoint, one per peer. An address is only a hint, and the handshake shows which
+ * replica is there. At first only a peer's primary address is dialled. Each failure adds the next fallback
+ * address, and once the peer is found, its other addresses are no longer dialled.
  */
 export class TcpLinks {
   readonly #context: TcpContext;
   #peers: readonly Peer[] = [];
-  /** By id and address, which two entries may share. */
+  /** Links keyed by id and address. Two peers may share a link. */
   readonly #links = new Map<string, TcpLink>();
-  /** Where an attempt failed since the last one that did not; by the same keys. */
+  /** The keys of the links whose latest connection attempt failed. */
   #failed = new Set<string>();
   readonly #linkOf = new Map<Peer, TcpLink>();
 
@@ -27,7 +27,7 @@ export class TcpLinks {
     return bytes;
   }
 
-  /** Connections to those that are still there stay as they are. */
+  /** Replaces the peer list, and keeps the connections to peers that remain in it. */
   follow(peers: readonly Peer[]): void {
     this.#peers = peers;
     const keys = new Set(peers.flatMap(targetsOf).map(linkKey));
@@ -35,12 +35,12 @@ export class TcpLinks {
     this.#choose();
   }
 
-  /** undefined for whoever `follow` was not told of. */
+  /** Returns the link to `peer`, or undefined if `peer` was not passed to `setPeers`. */
   linkOf(peer: Peer): TcpLink | undefined {
     return this.#linkOf.get(peer);
   }
 
-  /** This peer was heard: whatever waits to dial it need not wait any more. */
+  /** Makes every link to `id` skip its backoff. Called when that peer has connected to this side. */
   wake(id: NodeId): void {
     for (const link of [...this.#links.values()]) if (link.peer.id === id) link.wake();
   }
@@ -51,7 +51,7 @@ export class TcpLinks {
     this.#linkOf.clear();
   }
 
-  /** Makes the links those that are needed now, and says which one serves whom. */
+  /** Opens and closes links to match the targets needed now, and assigns a link to each peer. */
   #choose(): void {
     const needed = new Map<string, LinkTarget>();
     for (const peer of this.#peers) {
@@ -77,7 +77,7 @@ export class TcpLinks {
       const link = this.#links.get(linkKey(this.#found(peer) ?? peer));
       if (link !== undefined) this.#linkOf.set(peer, link);
     }
-    // Last: whoever is told of a failure may set other peers.
+    // Connect last, because a failure callback may call `setPeers` again.
     for (const link of added) link.wake();
   }
 
@@ -96,8 +96,9 @@ export class TcpLinks {
   }
 
   /**
-   * At its first address whoever has the id serves: before and after it was emptied it is one process. Elsewhere it has to
-   * be the very pair, or a stray double at an old address would be taken for the member that is down for a moment.
+   * Returns the target at which `peer` is connected, if any. At the primary address any incarnation is
+   * accepted, since it is the same process before and after a wipe. At a fallback address the incarnation
+   * must match. Otherwise a stray copy at an old address could be mistaken for a member that is briefly down.
    */
   #found(peer: Peer): LinkTarget | undefined {
     return targetsOf(peer).find((target, position) => {

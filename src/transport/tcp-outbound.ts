@@ -17,29 +17,32 @@ export interface Call {
   readonly receiver: NodeId;
   readonly address: Address;
   readonly lane: Lane;
-  /** Default: this endpoint. */
+  /** The identity to send in the hello. Defaults to that of the local endpoint. */
   readonly sender?: TransportIdentity;
 }
 
-/** How a connection ended, or never came to be. */
+/** Describes why a connection closed or could not be established. */
 export interface Ending {
   readonly reason: string;
   readonly wasReady: boolean;
-  /** The handshake failed: `reason` is why. */
+  /** Set if the handshake was refused. `reason` then holds the message. */
   readonly refusal: HandshakeRefusal | null;
-  /** What broke the format after the handshake; null when nothing did. */
+  /** Set if an invalid frame arrived after the handshake. */
   readonly malformed: string | null;
 }
 
 export interface OutboundOwner {
   onReady(): void;
-  /** The other side takes urgent messages on a connection of their own. Only after `onReady`. */
+  /** Called after `onReady` if the peer supports a separate connection for urgent messages. */
   onSecondLane(): void;
-  /** The last call, also when it was this side that closed. */
+  /** The final callback. It also runs when this side closes the connection. */
   onEnded(ending: Ending): void;
 }
 
-/** One connection that this side dials and sends on. It ends when it closes, breaks the format, or is silent. */
+/**
+ * One connection that this side dials and sends on. It ends when the socket closes, an invalid frame arrives,
+ * or the peer stops answering keep-alive pings.
+ */
 export class TcpOutbound {
   readonly #context: TcpContext;
   readonly #call: Call;
@@ -48,7 +51,7 @@ export class TcpOutbound {
   #isGreeting = false;
   #unaskedSigns = 0;
   #answeredBy: TransportIdentity | null = null;
-  /** Until the handshake has ended. */
+  /** The timer for the handshake timeout. */
   readonly #timer: TimerHandle;
   readonly #life: LifeWatch;
   #refusal: HandshakeRefusal | null = null;
@@ -76,17 +79,20 @@ export class TcpOutbound {
     return this.#answeredBy !== null;
   }
 
-  /** Who welcomed this side; null before. */
+  /** The identity in the peer's welcome. Null until the handshake succeeds. */
   get answeredBy(): TransportIdentity | null {
     return this.#answeredBy;
   }
 
-  /** Whoever is there knows of proposals that are handed on. A connection ends with the process, so it is of that very release. */
+  /**
+   * Whether the peer advertised support for forwarded proposals. A connection ends with the peer's process,
+   * so the result always describes the release that is running.
+   */
   get takesProposals(): boolean {
     return this.#unaskedSigns >= 2;
   }
 
-  /** And of words between hosts. */
+  /** Whether the peer advertised support for host heartbeats. */
   get takesHostWords(): boolean {
     return this.#unaskedSigns >= 3;
   }
@@ -95,7 +101,7 @@ export class TcpOutbound {
     return this.#socket.queuedBytes;
   }
 
-  /** Only when `ready`. */
+  /** Sends a frame. Call it only when `ready` is true. */
   send(frame: Uint8Array): void {
     this.#life.noteSent();
     this.#socket.write(frame);
@@ -113,9 +119,10 @@ export class TcpOutbound {
 
   #onFrame(body: Uint8Array): void {
     if (this.ready) {
-      if (body.length > 0) throw new MalformedFrame(`${body.length} bytes where only signs of life come`);
+      if (body.length > 0)
+        throw new MalformedFrame(`expected a keep-alive frame, but received ${body.length} bytes`);
       this.#life.noteHeard();
-      // The other side says so with its welcome: see `TcpInbound`.
+      // A keep-alive frame that arrives before any ping advertises support for lanes (see `TcpInbound`).
       if (!this.#life.everAsked) this.#owner.onSecondLane();
       this.#unaskedSigns = Math.max(this.#unaskedSigns, this.#life.unasked);
       return;
@@ -135,7 +142,7 @@ export class TcpOutbound {
   #onTimeout(): void {
     const { handshakeTimeoutMs } = this.#context.settings;
     if (this.#isGreeting) {
-      this.#refused('timeout', `no answer to the handshake within ${handshakeTimeoutMs} ms`);
+      this.#refused('timeout', `no response to the handshake within ${handshakeTimeoutMs} ms`);
     } else {
       this.#socket.destroy(`no connection within ${handshakeTimeoutMs} ms`);
     }
@@ -143,7 +150,7 @@ export class TcpOutbound {
 
   #onMalformed(reason: string): void {
     if (!this.ready) {
-      this.#refused('not-kontiki', `the answer to the handshake is not Kontiki's: ${reason}`);
+      this.#refused('not-kontiki', `the response is not a Kontiki handshake: ${reason}`);
       return;
     }
     this.#context.counters.badFrames += 1;

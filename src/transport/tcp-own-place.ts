@@ -5,8 +5,8 @@ import type { TcpContext } from './tcp-context.ts';
 import { TcpOutbound } from './tcp-outbound.ts';
 
 /**
- * An endpoint dials the address at which others may look for it, and hears from whoever welcomes it there whether that is
- * itself.
+ * Checks whether an address leads to this endpoint, by dialling the address and comparing the identity in the
+ * welcome with the local one.
  */
 export class TcpOwnPlace {
   readonly #context: TcpContext;
@@ -18,7 +18,7 @@ export class TcpOwnPlace {
 
   foundBy(text: string): Promise<FoundBy> {
     const address = parseAddress(text);
-    // A machine that dials every interface reaches itself, and nobody else reaches it so.
+    // Dialling a wildcard address would reach this machine, but peers cannot use that address.
     if (typeof address === 'string' || isWildcard(address)) return Promise.resolve('nobody');
     const { identity } = this.#context;
     return new Promise((resolve) => {
@@ -31,7 +31,7 @@ export class TcpOwnPlace {
             const isSelf = answeredBy !== null && sameMember(answeredBy, identity);
             if (isSelf && answeredBy.boot === identity.boot)
               resolve(isLoopback(address) ? 'this-machine' : 'others');
-            call.close('it was asked who it is');
+            call.close('self-probe finished');
           },
           onSecondLane: () => {},
           onEnded: () => {
@@ -49,7 +49,10 @@ export class TcpOwnPlace {
   }
 }
 
-/** Under its own name an endpoint would turn itself away, as it does a copy of its directory. */
+/**
+ * Returns a placeholder identity for the probe. An endpoint refuses a hello with its own identity, because
+ * that normally comes from a copy of its data directory.
+ */
 const strangerNamed = (id: string): TransportIdentity => ({
   id,
   incarnation: '0000000000000000',

@@ -3,7 +3,7 @@ import type { FramedSocket } from './framed-socket.ts';
 import { eachMessage, MessageBatch } from './message-batch.ts';
 import { lifeFrame } from './tcp-context.ts';
 
-/** A replica's end of the connection of a client that was let in. */
+/** The replica's end of the connection to an accepted client. */
 export class TcpServedClient implements ClientChannel {
   readonly #socket: FramedSocket;
   readonly #batch: MessageBatch;
@@ -32,7 +32,8 @@ export class TcpServedClient implements ClientChannel {
   /** May throw MalformedFrame. */
   onFrame(body: Uint8Array): void {
     if (body.length > 0) eachMessage(body, this.#receive);
-    // One who asks and never reads the answers must not make them pile up.
+    // Reply to a ping only when nothing is queued, so that replies cannot pile up for a client that never
+    // reads.
     else if (this.#socket.queuedBytes === 0) this.#socket.write(lifeFrame);
   }
 

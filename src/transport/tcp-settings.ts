@@ -10,36 +10,43 @@ import { TlsLinks } from './tls.ts';
 import { certificatesOf, type TlsOptions } from './tls-options.ts';
 
 export interface TcpTransportOptions {
-  /** Where to listen, `host:port`. Port 0 lets the system choose. */
+  /** The `host:port` to listen on. Port 0 lets the operating system choose. */
   readonly listen: string;
-  /** The address told to others, when it is not `listen`; its port 0 stands for the one listened on. */
+  /**
+   * The address that peers should connect to, if it differs from `listen`. Port 0 means the port that is
+   * listened on.
+   */
   readonly advertise?: string | undefined;
-  /** Bytes that may wait for one peer; beyond it new messages are dropped. Default 16 MiB. */
+  /** The maximum number of bytes queued for one peer. Beyond it, new messages are dropped. Default 16 MiB. */
   readonly queueBytesMax?: number | undefined;
-  /** Bytes of the largest message, sent or received. Default 64 MiB. */
+  /** The size in bytes of the largest message that can be sent or received. Default 64 MiB. */
   readonly frameBytesMax?: number | undefined;
-  /** Milliseconds a connection has to become one, handshake included. Default 5000. */
+  /** The time limit in milliseconds for establishing a connection, including the handshake. Default 5000. */
   readonly handshakeTimeoutMs?: number | undefined;
-  /** Milliseconds between signs of life asked of a peer that is sent to. After three without one the
-   * connection is given up. Default 2000. */
+  /**
+   * The interval in milliseconds between keep-alive pings on a connection that is in use. The connection is
+   * closed after three unanswered pings. Default 2000.
+   */
   readonly keepAliveMs?: number | undefined;
   /**
-   * Waits between attempts to connect grow from `fromMs` (default 50) to `toMs` (default 2000), jittered. The same on all
-   * replicas: a cluster is founded no sooner than its members could have been found again by an earlier one.
+   * The delay between connection attempts grows from `fromMs` (default 50) to `toMs` (default 2000), with
+   * jitter. Use the same values on all replicas: before it bootstraps, a node waits long enough for the
+   * members of an existing cluster to reconnect to it, and it derives that wait from its own `toMs`.
    */
   readonly reconnect?:
     | { readonly fromMs?: number | undefined; readonly toMs?: number | undefined }
     | undefined;
   /**
-   * Encrypts all links, and lets in only who shows a certificate of the cluster. A function is asked for each connection, so it
-   * may read new certificates from their files. Default: plain links, for networks whose every member is trusted.
+   * Encrypts all connections with mutual TLS, and accepts only peers with a certificate of the cluster. A
+   * function is called for each connection, so it can reload certificates from their files. By default
+   * connections are not encrypted, which is safe only if every host on the network is trusted.
    */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
-  /** Default: the machine's clock and randomness. */
+  /** Replaces the clock and the random number generator. Defaults to those of the system. */
   readonly doors?: { readonly clock?: Clock | undefined; readonly random?: Random | undefined } | undefined;
 }
 
-/** The options, checked and complete. */
+/** The validated options, with defaults filled in. */
 export interface TcpSettings {
   readonly listen: Address;
   readonly advertise: Address | null;
@@ -49,13 +56,13 @@ export interface TcpSettings {
   readonly keepAliveMs: number;
   readonly reconnectFromMs: number;
   readonly reconnectToMs: number;
-  /** null: links are plain. */
+  /** Null if connections are not encrypted. */
   readonly tls: TlsLinks | null;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** @throws TransportFailed with every mistake in the options. */
+/** @throws TransportFailed if the options are invalid. The message lists every problem. */
 export function tcpSettings(options: TcpTransportOptions): TcpSettings {
   if (!isOptions(options)) throw invalid([`expected an object of options, found ${shown(options)}`]);
   const mistakes = unknownOptions(options, Object.keys(KNOWN));
@@ -69,7 +76,7 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
     else mistakes.push(`${name}: expected an object, got ${shown(given)}`);
   }
   const address = (name: string, text: unknown): Address => {
-    const parsed = typeof text === 'string' ? parseAddress(text) : `${shown(text)} is no string`;
+    const parsed = typeof text === 'string' ? parseAddress(text) : `${shown(text)} is not a string`;
     if (typeof parsed !== 'string') return parsed;
     mistakes.push(`${name}: ${parsed}`);
     return { host: '', port: 0 };
@@ -107,7 +114,7 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
   return { ...settings, tls: certificates === null ? null : new TlsLinks(certificates, settings) };
 }
 
-/** Every option there is; one that is missing here does not compile. */
+/** The names of all options. The type makes a missing name a compile error. */
 const KNOWN: Readonly<Record<keyof TcpTransportOptions, true>> = {
   listen: true,
   advertise: true,

@@ -29,16 +29,20 @@ import { encodeInPieces } from './wire.ts';
 
 /** A transport over TCP. */
 export interface TcpTransport extends Transport {
-  /** `host:port` by which others reach this endpoint. Complete once it is open (port 0 before). */
+  /**
+   * The `host:port` at which peers reach this endpoint. If port 0 was requested, the real port appears once
+   * the endpoint is open.
+   */
   readonly address: string;
 }
 
 /**
- * Messages as checksummed frames over TCP: two connections per peer and direction, one of them for what is urgent,
- * dialled by the sender, opened by a handshake that names version, cluster, sender and receiver. Without `tls` there is no
- * encryption and no proof of identity: only for networks whose every member is trusted.
+ * Creates a transport that sends messages as checksummed frames over TCP. The sender opens two connections to
+ * each peer, one of them for urgent messages such as heartbeats. Each connection starts with a handshake that
+ * carries the protocol version, cluster, sender and receiver. Without `tls` there is no encryption or
+ * authentication, so every host on the network must be trusted.
  *
- * @throws TransportFailed when the options are wrong, with all mistakes.
+ * @throws TransportFailed if the options are invalid. The message lists every problem.
  */
 export function tcpTransport(options: TcpTransportOptions): TcpTransport {
   return new TcpEndpoint(tcpSettings(options));
@@ -54,11 +58,12 @@ class TcpEndpoint implements TcpTransport {
   readonly #peers = new PeerTable();
   #links: TcpLinks | null = null;
   #ownPlace: TcpOwnPlace | null = null;
-  /** Connections accepted and not yet welcomed, oldest first. */
+  /** Accepted connections that have not finished their handshake, oldest first. */
   readonly #strangers = new Set<TcpInbound>();
   /**
-   * By the run that dialled, and the lane: neither a stray process with a member's id nor a copy of a member's directory,
-   * which is the same pair at another boot, pushes out that member's connection.
+   * Inbound peer connections, keyed by id, incarnation, boot number and lane. With this key, a member's
+   * connection cannot be displaced by a stray process with the same id, or by a copy of its data directory
+   * (same id and incarnation, different boot number).
    */
   readonly #inbound = new Map<string, TcpInbound>();
   readonly #servedGroups = new Map<GroupId, AcceptClient>();
@@ -88,7 +93,7 @@ class TcpEndpoint implements TcpTransport {
 
   async open(local: LocalEndpoint): Promise<void> {
     if (this.#state !== 'new') {
-      throw new TransportFailed('this transport was opened before; make a new one for every open');
+      throw new TransportFailed('this transport has already been opened; create a new one for each open');
     }
     this.#state = 'opening';
     const context = new TcpContext(this.#settings, this.#counters, local, this.#servedGroups);
@@ -99,16 +104,17 @@ class TcpEndpoint implements TcpTransport {
       (socket) => this.#take(socket, context),
     );
     server.maxConnections = CONNECTIONS_MAX;
-    server.on('drop', () => this.#noRoom(context, `${CONNECTIONS_MAX} connections are open`));
+    server.on('drop', () =>
+      this.#noRoom(context, `the limit of ${CONNECTIONS_MAX} open connections has been reached`),
+    );
     this.#server = server;
     await listen(server, this.#settings);
-    // A listening server has errors only from accepting, such as no file descriptors left; it goes on.
-    server.on('error', (error) =>
-      this.#noRoom(context, `a connection cannot be accepted: ${errorReason(error)}`),
-    );
+    // Once listening, a server emits errors only when an accept fails (no file descriptors left, for
+    // example), and it keeps running.
+    server.on('error', (error) => this.#noRoom(context, `cannot accept a connection: ${errorReason(error)}`));
     if (this.#state !== 'opening') {
       server.close();
-      throw new TransportFailed('this transport was closed while it opened');
+      throw new TransportFailed('this transport was closed while it was opening');
     }
     this.#listenPort = portOf(server);
     this.#state = 'open';
@@ -120,7 +126,7 @@ class TcpEndpoint implements TcpTransport {
   setIdentity(identity: TransportIdentity): void {
     if (!this.#context) return;
     this.#context.identity = identity;
-    // Which entries are this endpoint's own may have changed.
+    // The new identity may change which entries in the peer list refer to this endpoint.
     if (this.#state === 'open') this.#connect(this.#context);
   }
 
@@ -193,18 +199,26 @@ class TcpEndpoint implements TcpTransport {
     this.#links?.follow(this.#peers.peers.filter((peer) => !this.#isSelf(peer, context.identity)));
   }
 
-  /** What this replica was before it was emptied is listed at its own address, and is gone. */
+  /**
+   * Whether `peer` is this endpoint. This includes another incarnation listed at the local address, which is
+   * this replica before its storage was wiped.
+   */
   #isSelf(peer: Peer, self: TransportIdentity): boolean {
     return peer.id === self.id && (peer.incarnation === self.incarnation || peer.address === this.address);
   }
 
-  /** A frame, in pieces. */
+  /**
+   * Encodes an envelope as the pieces of one frame. Reports a `bad-frame` event and returns null if it is
+   * invalid or too large.
+   */
   #encode(envelope: Envelope, peer: LinkTarget): readonly Uint8Array[] | null {
     try {
       const pieces = encodeInPieces(envelope, frameHeadBytes);
       const bodyBytes = lengthOf(pieces) - frameHeadBytes;
       if (bodyBytes > this.#settings.frameBytesMax) {
-        throw new MalformedFrame(`${bodyBytes} bytes, and frameBytesMax is ${this.#settings.frameBytesMax}`);
+        throw new MalformedFrame(
+          `message of ${bodyBytes} bytes exceeds frameBytesMax (${this.#settings.frameBytesMax})`,
+        );
       }
       sealFrame(pieces[0], pieces.slice(1));
       return pieces;
@@ -220,8 +234,8 @@ class TcpEndpoint implements TcpTransport {
   #enqueue(frame: readonly Uint8Array[], link: TcpLink, lane: Lane): void {
     const bytes = lengthOf(frame);
     const queued = link.queuedBytesBefore(lane);
-    // An empty queue takes any message, or one larger than the bound would never leave. The newest is
-    // dropped: what waits is what the peer needs first.
+    // An empty queue accepts any message, since otherwise one larger than the limit could never be sent. On
+    // overflow, drop the newest message, because the peer needs the queued ones first.
     if (queued > 0 && queued + bytes > this.#settings.queueBytesMax) {
       this.#counters.droppedQueueFull += 1;
       return;
@@ -261,9 +275,10 @@ class TcpEndpoint implements TcpTransport {
     });
     this.#strangers.add(inbound);
     if (this.#strangers.size <= STRANGERS_MAX) return;
-    // The oldest goes: a peer needs one round trip, so who is still here has had more time than a peer needs.
+    // Evict the oldest connection. A real peer finishes its handshake in one round trip, so the oldest has
+    // already had enough time.
     for (const oldest of this.#strangers) {
-      oldest.refuse('overloaded', `${STRANGERS_MAX} handshakes are under way`);
+      oldest.refuse('overloaded', `${STRANGERS_MAX} handshakes are already in progress`);
       break;
     }
   }
@@ -273,7 +288,8 @@ class TcpEndpoint implements TcpTransport {
     if (inbound.client !== null) this.#clients.add(inbound);
     const key = inboundKey(inbound);
     if (inbound.sender === null || key === null) return;
-    // A peer dials again only after giving the older connection up, though this side may not see it closed.
+    // A peer reconnects only after abandoning its previous connection, even if this side has not seen that
+    // one close.
     this.#inbound.get(key)?.destroy('replaced by a newer connection');
     this.#inbound.set(key, inbound);
     this.#links?.wake(inbound.sender.id);
@@ -297,15 +313,21 @@ const lengthOf = (pieces: readonly Uint8Array[]): number =>
 const inboundKey = ({ sender, lane }: TcpInbound): string | null =>
   sender && `${sender.id} ${sender.incarnation} ${sender.boot} ${lane}`;
 
-/** What a call takes once it is due: two round trips around the world, or a busy machine. */
+/**
+ * The time allowed for one connection attempt after its backoff: enough for two round trips around the world,
+ * or for a busy machine.
+ */
 const CALL_MS = 500;
-/** Accepted connections in all. */
+/** The limit on all accepted connections. */
 const CONNECTIONS_MAX = 1024;
-/** Those of clients: however many come, members find room. */
+/** The limit on client connections. It is below the total, so that members can always connect. */
 const CLIENTS_MAX = CONNECTIONS_MAX - 128;
-/** A run that ended without a word is not replaced by the next one; its connection goes when nothing answers. */
+/**
+ * The idle time before TCP keep-alive probes start. These probes close the connection of a peer that crashed,
+ * which its next process does not replace because the boot number differs.
+ */
 const KEEP_ALIVE_AFTER_MS = 60_000;
-/** Accepted connections whose handshake is not finished. */
+/** The limit on accepted connections that have not finished their handshake. */
 const STRANGERS_MAX = 64;
 
 function listen(server: Server, settings: TcpSettings): Promise<void> {
@@ -322,11 +344,11 @@ function listen(server: Server, settings: TcpSettings): Promise<void> {
 function listenFailed(settings: TcpSettings, cause: NodeJS.ErrnoException): TransportFailed {
   const { host, port } = settings.listen;
   const advice: Record<string, string> = {
-    EADDRINUSE: `port ${port} is in use: stop whatever listens there, or choose another port`,
+    EADDRINUSE: `port ${port} is in use: stop the process that listens on it, or choose another port`,
     EADDRNOTAVAIL: `no network interface of this machine has the address ${host}: listen on one of its own, or on 0.0.0.0`,
-    EACCES: `this process may not listen on port ${port}: choose one above 1023, or give it the right`,
+    EACCES: `this process may not listen on port ${port}: choose one above 1023, or grant it the permission`,
     ENOTFOUND: `the host name ${host} does not resolve: check its spelling, or use an IP address`,
-    EAI_AGAIN: `the host name ${host} does not resolve at present: check the name server, or use an IP address`,
+    EAI_AGAIN: `the host name ${host} cannot be resolved at the moment: check the name server, or use an IP address`,
   };
   const why = advice[cause.code ?? ''] ?? errorReason(cause);
   return new TransportFailed(`cannot listen on ${formatAddress(settings.listen)}: ${why}`, { cause });

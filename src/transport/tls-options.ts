@@ -4,36 +4,47 @@ import type { NodeId } from '../raft/identity.ts';
 import { isOptions, shown, unknownOptions } from '../raft/option-mistakes.ts';
 import { errorReason } from './error-reason.ts';
 
-/** Certificates by which members know each other: PEM texts or Buffers, as `node:tls` takes them. */
+/**
+ * The certificates with which members authenticate each other, as PEM strings or Buffers in the format of
+ * `node:tls`.
+ */
 export interface TlsOptions
   extends Pick<SecureContextOptions, 'key' | 'cert' | 'pfx' | 'passphrase' | 'minVersion'> {
-  /** Who signs the certificates of members: nobody else is let in. */
+  /**
+   * The certificate authorities that sign the members' certificates. Certificates from any other authority
+   * are refused.
+   */
   readonly ca: string | Buffer | (string | Buffer)[];
-  /** Whether a certificate is that of this member. Default: one of its subject alternative names is the id. */
+  /**
+   * Returns whether `certificate` belongs to the member `id`. By default, one of its subject alternative
+   * names must equal the id.
+   */
   readonly isOf?: ((id: NodeId, certificate: PeerCertificate) => boolean) | undefined;
   /**
-   * Whether a certificate is that of a client, which proposes and reads, and is never taken for a member. Default: it has no DNS
-   * name as an alternative name, and so names no member.
+   * Returns whether `certificate` belongs to a client, which may propose and read but is never accepted as a
+   * member. By default, a certificate is a client's if it has no DNS subject alternative name, and so names
+   * no member.
    */
   readonly isClient?: ((certificate: PeerCertificate) => boolean) | undefined;
   /**
-   * The way from plain to encrypted links: `dialled` on one member after the other (it takes both, and makes plain ones), then
-   * `accepted` on each (it takes both, and makes encrypted ones), then neither. Default: `refused`.
+   * Migrates a running cluster from plaintext to TLS. First set `dialled` on each member in turn (it accepts
+   * both kinds of connection and dials plaintext). Then set `accepted` on each (it accepts both and dials
+   * TLS). Finally remove the option. Default: `refused`, which allows only TLS.
    */
   readonly plain?: 'refused' | 'accepted' | 'dialled' | undefined;
 }
 
 /**
- * What `tls` gives at present. New certificates are often files, which may be read while somebody writes them: until they can be
- * used, those before them are.
+ * Provides the current value of the `tls` option. Certificates are often reloaded from files, which may be
+ * only partly written, so the previous certificates stay in use until the new ones are valid.
  */
 export class Certificates {
-  /** Told why new ones are not used. */
+  /** Called with the reason when new certificates cannot be used. */
   onUnusable: (message: string) => void = () => {};
   readonly #read: () => TlsOptions;
   #usable: TlsOptions;
 
-  /** @param first - what `read` gave at first, and was found in order. */
+  /** @param first - The first result of `read`, already validated. */
   constructor(read: () => TlsOptions, first: TlsOptions) {
     this.#read = read;
     this.#usable = first;
@@ -42,13 +53,16 @@ export class Certificates {
   current(): TlsOptions {
     const read = readUsable(this.#read, this.#usable);
     if (typeof read === 'string')
-      this.onUnusable(`the certificates before are used on, for the new ones: ${read}`);
+      this.onUnusable(`keeping the previous certificates, because the new ones are invalid: ${read}`);
     else this.#usable = read;
     return this.#usable;
   }
 }
 
-/** Puts what is wrong with the option `tls` to the other mistakes. null: there is none, or it cannot be used. */
+/**
+ * Validates the `tls` option and appends any error to `problems`. Returns null if the option is absent or
+ * invalid.
+ */
 export function certificatesOf(given: unknown, mistakes: string[]): Certificates | null {
   if (given === undefined) return null;
   const read = typeof given === 'function' ? (given as () => TlsOptions) : () => given as TlsOptions;
@@ -58,7 +72,7 @@ export function certificatesOf(given: unknown, mistakes: string[]): Certificates
   return null;
 }
 
-/** @returns why they cannot be used, or them. */
+/** Calls `read` and returns the options if they are valid, or else an error message. */
 function readUsable(read: () => TlsOptions, before: TlsOptions | null): TlsOptions | string {
   try {
     const options = read();
@@ -82,19 +96,24 @@ const KNOWN: Readonly<Record<keyof TlsOptions, true>> = {
   plain: true,
 };
 
-/** Each begins with where it is. @throws Error when a certificate or a key is none */
+/**
+ * Returns the problems in the TLS options. Each starts with the path of the field, relative to `tls`.
+ *
+ * @throws Error if a certificate or key cannot be parsed.
+ */
 function tlsMistakes(options: TlsOptions): string[] {
   if (!isOptions(options)) return [`: expected an object of options, found ${shown(options)}`];
   const { ca, plain, pfx } = options;
   const mistakes = unknownOptions(options, Object.keys(KNOWN), '.');
-  if (ca === undefined) mistakes.push('.ca: expected the certificate of whoever signs those of the members');
+  if (ca === undefined)
+    mistakes.push(".ca: expected the certificate of the authority that signs the members' certificates");
   for (const one of [ca ?? []].flat()) {
     if (!isCertificate(one)) mistakes.push(`.ca: expected the text of a PEM file, found ${shown(one)}`);
   }
   for (const name of ['key', 'cert'] as const) {
     if (pfx === undefined && options[name] === undefined)
       mistakes.push(
-        `.${name}: expected the text of a PEM file, found nothing: both sides show a certificate`,
+        `.${name}: expected the text of a PEM file, found nothing: both sides must present a certificate`,
       );
   }
   for (const name of ['isOf', 'isClient'] as const) {
@@ -109,7 +128,10 @@ function tlsMistakes(options: TlsOptions): string[] {
   return mistakes;
 }
 
-/** Node passes over what is none, and then trusts nobody. */
+/**
+ * Whether `pem` contains a certificate. Node silently ignores a `ca` value that does not, and then trusts no
+ * peer.
+ */
 const isCertificate = (pem: string | Buffer): boolean =>
   /-----BEGIN (X509 |TRUSTED )?CERTIFICATE-----/.test(pem.toString());
 

@@ -8,26 +8,34 @@ import type { Address } from './address.ts';
 import { errorReason } from './error-reason.ts';
 import { type Certificates, contextOf, type TlsOptions } from './tls-options.ts';
 
-/** Whoever took a connection hears of it once. */
+/** Receives the outcome of `TlsLinks.accept`. At most one callback is called per connection. */
 export interface Acceptor {
   onReady(socket: Socket): void;
-  /** Whoever is at `socket` may be told why; null: they are gone. */
+  /**
+   * Called when the connection is refused. The reason can be sent over `socket`, which is null if the
+   * connection is already closed.
+   */
   onRefused(message: string, socket: Socket | null): void;
 }
 
-/** The first byte of a connection that is encrypted. One of ours begins with the length of a handshake, which is less. */
+/**
+ * The first byte of a TLS connection. A plaintext connection starts with the high byte of the handshake's
+ * length, which is smaller.
+ */
 const TLS_BEGINS = 0x16;
-/** Connections taken whose encryption is not agreed on. */
+/** The limit on accepted connections that have not finished the TLS handshake. */
 const SECURING_MAX = 64;
 
-/** Makes and takes encrypted connections, at both ends of which a certificate is shown. */
+/** Dials and accepts mutual TLS connections, on which both sides present a certificate. */
 export class TlsLinks {
   readonly certificates: Certificates;
   readonly #clock: Clock;
   readonly #handshakeTimeoutMs: number;
   readonly #securing = new Set<Socket>();
 
-  /** @param certificates - asked for each connection, so that new ones need no restart. */
+  /**
+   * @param certificates - Read for each connection, so that certificates can be rotated without a restart.
+   */
   constructor(
     certificates: Certificates,
     { clock, handshakeTimeoutMs }: { clock: Clock; handshakeTimeoutMs: number },
@@ -43,11 +51,11 @@ export class TlsLinks {
     const socket = connect({
       ...contextOf(options),
       ...address,
-      // A member is known by its id, wherever it is.
+      // A member is identified by its id, not by its host name.
       servername: '',
       checkServerIdentity: (_host, certificate) => {
-        const doubt = doubtOf(options, receiver, certificate);
-        return doubt === null ? undefined : new Error(doubt);
+        const problem = doubtOf(options, receiver, certificate);
+        return problem === null ? undefined : new Error(problem);
       },
     });
     return socket.setNoDelay(true).setKeepAlive(true);
@@ -55,7 +63,8 @@ export class TlsLinks {
 
   accept(socket: Socket, acceptor: Acceptor): void {
     this.#securing.add(socket);
-    // The oldest goes: a member needs a few round trips, so who is still here has had more time than that.
+    // Evict the oldest connection. A real member finishes in a few round trips, so the oldest has already had
+    // enough time.
     const [oldest] = this.#securing.size > SECURING_MAX ? this.#securing : [];
     oldest?.destroy();
     const timer = this.#clock.setTimer(this.#handshakeTimeoutMs, () => socket.destroy());
@@ -80,14 +89,20 @@ export class TlsLinks {
       });
   }
 
-  /** Why whoever is connected there is not this member; null: it is, or plain connections are taken. */
+  /**
+   * Checks that the certificate on `socket` belongs to the member `id`, and returns a refusal message if not.
+   * Returns null on success, or for a plaintext connection that the options allow.
+   */
   doubt(socket: Socket, id: NodeId): string | null {
     return socket instanceof TLSSocket
       ? doubtOf(this.certificates.current(), id, socket.getPeerCertificate())
       : null;
   }
 
-  /** Why whoever is connected there may not act as a client; null: it may, or plain connections are taken. */
+  /**
+   * Checks that the certificate on `socket` belongs to a client, and returns a refusal message if not.
+   * Returns null on success, or for a plaintext connection that the options allow.
+   */
   doubtOfClient(socket: Socket): string | null {
     if (!(socket instanceof TLSSocket)) return null;
     const { isClient = namesNobody } = this.certificates.current();
@@ -97,17 +112,20 @@ export class TlsLinks {
     return `the certificate there is not that of a client: ${answer || namesOf(certificate)}`;
   }
 
-  /** Whoever is not through yet. */
+  /** Destroys the connections that have not finished the TLS handshake. */
   close(): void {
     for (const socket of [...this.#securing]) socket.destroy();
   }
 
-  /** A server for one connection, which listens nowhere: so whatever comes of it is known to be of this one. */
+  /**
+   * Runs the TLS handshake on an accepted socket. Each socket gets its own non-listening TLS server, so every
+   * event of that server belongs to this connection.
+   */
   #secure(socket: Socket, acceptor: Acceptor): void {
     createServer({
       ...contextOf(this.certificates.current()),
       requestCert: true,
-      // Refused below: whoever Node refuses is told nothing, and neither is this side.
+      // Untrusted certificates are refused below. If Node refused them, neither side would learn the reason.
       rejectUnauthorized: false,
       handshakeTimeout: this.#handshakeTimeoutMs,
     })
@@ -119,7 +137,10 @@ export class TlsLinks {
       .emit('connection', socket);
   }
 
-  /** It is told why over the link that nobody else reads, and nothing that it says is looked at. */
+  /**
+   * Refuses an untrusted certificate. The reason is sent over the encrypted connection, and all incoming data
+   * is discarded.
+   */
   #turnAway(taken: Socket, secured: TLSSocket, acceptor: Acceptor): void {
     const timer = this.#clock.setTimer(this.#handshakeTimeoutMs, () => taken.destroy());
     taken.once('close', () => this.#clock.clearTimer(timer));
@@ -144,7 +165,7 @@ export class TlsLinks {
 
   #refusePlain(socket: Socket, acceptor: Acceptor): void {
     acceptor.onRefused('only encrypted connections are taken: both sides need `tls`', socket);
-    // What still comes is read and ignored, or the other side's end would never be seen.
+    // Read and discard incoming data. Otherwise this side would never see the other side close.
     socket.resume();
   }
 }
@@ -161,14 +182,18 @@ function doubtOf(
   return `the certificate there is not that of ${id}: ${answer || namesOf(certificate)}`;
 }
 
-/** What a function of the user's says of a certificate. One that throws has not vouched for it: the text says so. */
+/**
+ * Runs the user's `isOf` or `isClient` callback and returns its result as a boolean. If the callback throws,
+ * or returns an Error or a promise, returns a message instead, and the certificate must be refused.
+ */
 function judged(name: 'isOf' | 'isClient', judge: () => unknown): boolean | string {
   try {
     const answer = judge();
-    // So `checkServerIdentity` of Node, which takes the same arguments, says no.
+    // Node's `checkServerIdentity` takes the same arguments and returns an Error to reject, so an Error must
+    // not count as true.
     if (answer instanceof Error || types.isNativeError(answer)) return `tls.${name} gave ${String(answer)}`;
     if (!isPromiseLike(answer)) return Boolean(answer);
-    // Whatever it comes to: it would let in everybody.
+    // A promise is always truthy and would accept every certificate, so refuse it whatever it resolves to.
     Promise.resolve(answer).catch(() => {});
     return `tls.${name} gave a promise`;
   } catch (error) {
@@ -179,7 +204,7 @@ function judged(name: 'isOf' | 'isClient', judge: () => unknown): boolean | stri
 const namesOf = ({ subjectaltname = 'no alternative name' }: PeerCertificate): string =>
   `it has ${subjectaltname}`;
 
-/** By what OpenSSL calls them; of an unknown signature it knows many kinds. */
+/** Explanations by OpenSSL error code. The many codes for an unknown signer share a default message. */
 const UNTRUSTED: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'it has expired',
   CERT_NOT_YET_VALID: 'it is not valid yet',

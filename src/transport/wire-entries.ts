@@ -5,15 +5,18 @@ import type { HeaderReader } from './header-reader.ts';
 import type { HeaderWriter } from './header-writer.ts';
 
 /**
- * The entries of an AppendEntries or a RepairAnswer. Two arrays of the header: the bytes of each payload, and runs, each
- * three numbers (how many entries, their term, their kind). The payloads follow the header. Indexes are
- * not written: entries are consecutive.
+ * Encodes the entries of an AppendEntries or a RepairAnswer as two arrays in the header. The first holds the
+ * size of each payload. The second holds runs of three numbers each: entry count, term and kind. The payloads
+ * follow the header. Indexes are omitted, because entries are consecutive.
  */
 
-/** Entries of one message; more are refused on both sides. It bounds what one frame grows to. */
+/**
+ * The maximum number of entries in one message, enforced by both sender and receiver. It bounds the memory
+ * that a decoded frame can take.
+ */
 export const entriesPerMessageMax = 2 ** 20;
 
-/** What entries follow, and the latest term that they may have. */
+/** The log position that the entries follow, and the highest term that they may have. */
 export interface EntriesBounds {
   readonly term: Term;
   readonly prevLogIndex: Index;
@@ -21,10 +24,10 @@ export interface EntriesBounds {
 }
 
 /**
- * Writes the two arrays.
+ * Writes the payload sizes and the runs to the header.
  *
  * @returns the payloads, in order.
- * @throws MalformedFrame when the entries are not consecutive, or their terms go back or beyond the latest allowed.
+ * @throws MalformedFrame if the entries are not consecutive, or their terms decrease or exceed `term`.
  */
 export function writeEntries(
   entries: readonly Entry[],
@@ -39,7 +42,8 @@ export function writeEntries(
   let index = prevLogIndex;
   for (const entry of entries) {
     index += 1;
-    if (entry.index !== index) throw new MalformedFrame(`entry ${entry.index} where ${index} belongs`);
+    if (entry.index !== index)
+      throw new MalformedFrame(`found entry ${entry.index} where entry ${index} was expected`);
     if (run !== null && run.term === entry.term && run.kind === entry.kind) {
       run.count += 1;
     } else {
@@ -57,7 +61,8 @@ export function writeEntries(
 }
 
 /**
- * Reads the two arrays, which end the header, and the payloads, which are all the bytes after it.
+ * Reads the payload sizes and the runs, which end the header, and then the payloads, which fill the rest of
+ * `bytes`.
  *
  * @throws MalformedFrame
  */
@@ -73,7 +78,10 @@ export function readEntries(at: EntriesBounds, reader: HeaderReader, bytes: Uint
   }
   const runs = readRuns(count, at, reader);
   const held = bytes.length - reader.position;
-  if (payloadBytes !== held) throw new MalformedFrame(`payloads of ${payloadBytes} bytes in ${held}`);
+  if (payloadBytes !== held)
+    throw new MalformedFrame(
+      `payload sizes add up to ${payloadBytes} bytes, but ${held} bytes follow the header`,
+    );
 
   const entries: Entry[] = [];
   const { buffer } = bytes;
@@ -96,7 +104,7 @@ interface Run {
   readonly kind: Entry['kind'];
 }
 
-/** An entry's kind is written as its place here. A place is never given to another kind. */
+/** An entry's kind is encoded as its index in this array. An index must never be reassigned. */
 const kinds: readonly Entry['kind'][] = ['command', 'noop', 'configuration', 'session'];
 
 function readRuns(
@@ -105,7 +113,8 @@ function readRuns(
   reader: HeaderReader,
 ): Run[] {
   const numbers = reader.arrayLength('runs');
-  if (numbers % 3 !== 0) throw new MalformedFrame(`runs of ${numbers} numbers, not of 3 each`);
+  if (numbers % 3 !== 0)
+    throw new MalformedFrame(`the runs array has ${numbers} numbers, which is not a multiple of 3`);
   const runs: Run[] = [];
   let counted = 0;
   let last: Run | null = null;
@@ -117,13 +126,14 @@ function readRuns(
     };
     checkTerm(run, last?.term ?? at.prevLogTerm, at.term);
     if (last !== null && last.term === run.term && last.kind === run.kind) {
-      throw new MalformedFrame('two runs that are one');
+      throw new MalformedFrame('two adjacent runs have the same term and kind');
     }
     runs.push(run);
     last = run;
     counted += run.count;
   }
-  if (counted !== count) throw new MalformedFrame(`runs of ${counted} entries for ${count} payloads`);
+  if (counted !== count)
+    throw new MalformedFrame(`the runs cover ${counted} entries, but there are ${count} payloads`);
   return runs;
 }
 
@@ -145,21 +155,26 @@ function decodePayload(run: Run, index: Index, payload: Uint8Array): Entry {
 
 function checkCount(count: number, prevLogIndex: Index): void {
   if (count > entriesPerMessageMax) {
-    throw new MalformedFrame(`${count} entries; one message holds at most ${entriesPerMessageMax}`);
+    throw new MalformedFrame(`${count} entries exceed the limit of ${entriesPerMessageMax} per message`);
   }
   if (!Number.isSafeInteger(prevLogIndex + count)) {
-    throw new MalformedFrame(`${count} entries after index ${prevLogIndex}: beyond the safe integers`);
+    throw new MalformedFrame(`${count} entries after index ${prevLogIndex} exceed the safe integer range`);
   }
 }
 
-/** Terms in a log never go back, and a leader's log holds none beyond its own (paper, 5.3). */
+/**
+ * Terms in a log never decrease, and a leader's log has no term higher than its own (Raft paper, section
+ * 5.3).
+ */
 function checkTerm(entry: { readonly term: Term }, lastTerm: Term, messageTerm: Term): void {
   if (!Number.isSafeInteger(entry.term) || entry.term < 1) {
-    throw new MalformedFrame(`an entry of term ${entry.term}`);
+    throw new MalformedFrame(`an entry has the invalid term ${entry.term}`);
   }
   if (entry.term < lastTerm)
-    throw new MalformedFrame(`an entry of term ${entry.term} after term ${lastTerm}`);
+    throw new MalformedFrame(`an entry of term ${entry.term} follows term ${lastTerm}`);
   if (entry.term > messageTerm) {
-    throw new MalformedFrame(`an entry of term ${entry.term} in a message of term ${messageTerm}`);
+    throw new MalformedFrame(
+      `an entry of term ${entry.term} is in a message of the lower term ${messageTerm}`,
+    );
   }
 }

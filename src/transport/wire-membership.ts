@@ -12,17 +12,22 @@ import type { HeaderReader } from './header-reader.ts';
 import { type HeaderWriter, namePattern } from './header-writer.ts';
 
 /**
- * What replicas say to each other before they are members together: founding a cluster, and joining one.
- * Lists are flat arrays of texts, two for each item; metadata goes by key, so that equal ones are equal bytes.
+ * Encodes the messages that replicas exchange before they are members of one cluster: bootstrap and join. A
+ * list is a flat array with two strings per item. Metadata is sorted by key, so that equal metadata has equal
+ * bytes.
  */
 
-/** Members of a list; no cluster is larger. */
+/** The maximum number of members in a list. No cluster is larger. */
 export const bootstrapMembersMax = 64;
 export const metadataKeysMax = 32;
-/** Characters of an address, and of a key or value of metadata. */
+/** The maximum length, in characters, of an address or of a metadata key or value. */
 export const memberTextMax = 255;
 
-/** Writes the fields after the kind. @throws MalformedFrame when one breaks a rule of the format. */
+/**
+ * Writes the fields that follow the message kind.
+ *
+ * @throws MalformedFrame if a field violates the format.
+ */
 export function writeMembershipMessage(
   message: JoinRequest | JoinAnswer | BootstrapQuery | BootstrapAnswer,
   writer: HeaderWriter,
@@ -60,10 +65,11 @@ export function readJoinRequest(reader: HeaderReader): JoinRequest {
 export function readJoinAnswer(reader: HeaderReader): JoinAnswer {
   const place = reader.integer('answer');
   const answer = outcomes[place];
-  if (answer === undefined) throw new MalformedFrame(`unknown answer ${place} to a JoinRequest`);
+  if (answer === undefined) throw new MalformedFrame(`unknown outcome ${place} in a JoinAnswer`);
   const boot = reader.integer('boot', 1);
   const leaders = reader.nothing() ? null : readMembers(reader);
-  if (leaders !== null && leaders.length !== 1) throw new MalformedFrame(`${leaders.length} leaders`);
+  if (leaders !== null && leaders.length !== 1)
+    throw new MalformedFrame(`a JoinAnswer names ${leaders.length} leaders, expected 1`);
   return { kind: 'JoinAnswer', answer, boot, leader: leaders?.[0] ?? null };
 }
 
@@ -76,7 +82,7 @@ export function readBootstrapAnswer(reader: HeaderReader): BootstrapAnswer {
   return { kind: 'BootstrapAnswer', empty, otherMembers: reader.nothing() ? null : readMembers(reader) };
 }
 
-/** An outcome is written as its place here. A place is never given to another outcome. */
+/** An outcome is encoded as its index in this array. An index must never be reassigned. */
 const outcomes: readonly JoinOutcome[] = [
   'ask-leader',
   'listed',
@@ -96,7 +102,8 @@ export function writeMembers(members: readonly BootstrapMember[] | null, writer:
   }
   checkCount(2 * members.length, 2 * bootstrapMembersMax, 'members');
   for (const { id, address } of members) {
-    if (!namePattern.test(id)) throw new MalformedFrame(`member id ${JSON.stringify(id)} is no name`);
+    if (!namePattern.test(id))
+      throw new MalformedFrame(`member id ${JSON.stringify(id)} is not a valid name`);
     checkAddress(address);
   }
   writer.texts(members.flatMap(({ id, address }) => [id, address]));
@@ -143,7 +150,8 @@ function readMetadata(reader: HeaderReader): Metadata {
     const value = reader.unicode('metadata value');
     checkMetadataText(key);
     checkMetadataText(value);
-    if (last !== null && key <= last) throw new MalformedFrame('metadata keys that are not in order');
+    if (last !== null && key <= last)
+      throw new MalformedFrame('metadata keys are not in strictly ascending order');
     pairs.push([key, value]);
     last = key;
   }
@@ -152,14 +160,18 @@ function readMetadata(reader: HeaderReader): Metadata {
 
 function checkMetadataText(text: string): void {
   if (text.length > memberTextMax) {
-    throw new MalformedFrame(`metadata of ${text.length} characters; at most ${memberTextMax}`);
+    throw new MalformedFrame(
+      `a metadata string of ${text.length} characters exceeds the limit of ${memberTextMax}`,
+    );
   }
-  if (loneSurrogate.test(text)) throw new MalformedFrame('metadata that is no Unicode');
+  if (loneSurrogate.test(text)) throw new MalformedFrame('a metadata string contains a lone surrogate');
 }
 
 function checkCount(texts: number, max: number, what: string): void {
-  if (texts % 2 !== 0) throw new MalformedFrame(`${what} of ${texts} texts, not of 2 each`);
-  if (texts > max) throw new MalformedFrame(`${what}: ${texts / 2}; at most ${max / 2}`);
+  if (texts % 2 !== 0)
+    throw new MalformedFrame(`the ${what} list has ${texts} strings, which is not a multiple of 2`);
+  if (texts > max)
+    throw new MalformedFrame(`the ${what} list has ${texts / 2} items, but the limit is ${max / 2}`);
 }
 
 const addressPattern = /^[ -~]{1,255}$/;

@@ -29,7 +29,7 @@ import {
 } from './wire-repair.ts';
 import { checkChunk, readSnapshotChunk, writeSnapshotChunk } from './wire-snapshot.ts';
 
-/** Kinds by number. A number is never given to another kind. */
+/** The wire code of each message kind. A code must never be reassigned. */
 const Code = {
   RequestPreVote: 1,
   PreVoteResponse: 2,
@@ -59,10 +59,10 @@ const Code = {
 } as const;
 
 /**
- * Writes the message's number and fields into the header.
+ * Writes the message's code and fields to the header.
  *
  * @returns the payloads that follow the header.
- * @throws MalformedFrame when the message breaks a rule of the format.
+ * @throws MalformedFrame if the message violates the format.
  */
 export function writeMessage(message: Message, writer: HeaderWriter): readonly Uint8Array[] {
   checkMessage(message);
@@ -179,7 +179,7 @@ export function writeMessage(message: Message, writer: HeaderWriter): readonly U
 }
 
 /**
- * Reads the message: the `valueCount` header values left, and all that follows them in `bytes`.
+ * Reads a message from the remaining `valueCount` header values and the rest of `bytes`.
  *
  * @throws MalformedFrame
  */
@@ -188,17 +188,17 @@ export function readMessage(reader: HeaderReader, valueCount: number, bytes: Uin
   const expected = VALUES[code];
   if (expected === undefined) throw new MalformedFrame(`unknown message kind ${code}`);
   if (valueCount !== expected) {
-    throw new MalformedFrame(`kind ${code} with ${valueCount} values, not ${expected}`);
+    throw new MalformedFrame(`message kind ${code} has ${valueCount} values, expected ${expected}`);
   }
   const message = readFields(code, reader, bytes);
   checkMessage(message);
   if (!WITH_PAYLOADS.includes(code) && reader.position !== bytes.length) {
-    throw new MalformedFrame(`${bytes.length - reader.position} bytes after a ${message.kind}`);
+    throw new MalformedFrame(`${bytes.length - reader.position} trailing bytes after a ${message.kind}`);
   }
   return message;
 }
 
-/** Header values of each kind, its number included. */
+/** The number of header values for each message kind, including its code. */
 const VALUES: Readonly<Record<number, number>> = {
   [Code.RequestPreVote]: 4,
   [Code.PreVoteResponse]: 3,
@@ -235,7 +235,7 @@ const WITH_PAYLOADS: readonly number[] = [
   Code.HostWord,
 ];
 
-// The properties below are evaluated, so the values are read, in the order they are written.
+// Object properties are evaluated in source order, so their order below must match the wire format.
 function readFields(code: number, reader: HeaderReader, bytes: Uint8Array): Message {
   switch (code) {
     case Code.RequestPreVote:
@@ -363,7 +363,7 @@ function readCampaign(reader: HeaderReader): Pick<RequestPreVote, 'term' | 'last
   };
 }
 
-/** Boot 0 stands for no news: a boot is 1 or more. */
+/** Writes a freshness proof. Null is encoded as boot number 0, since real boot numbers start at 1. */
 function writeFreshness(freshness: ProvenFreshness | null, writer: HeaderWriter): void {
   const { boot, stamp, index } = freshness ?? { boot: 0, stamp: 0, index: 0 };
   writer
@@ -379,11 +379,12 @@ function readFreshness(reader: HeaderReader): ProvenFreshness | null {
     index: reader.integer('index'),
   };
   if (freshness.boot > 0) return freshness;
-  if (freshness.stamp > 0 || freshness.index > 0) throw new MalformedFrame('freshness of boot 0');
+  if (freshness.stamp > 0 || freshness.index > 0)
+    throw new MalformedFrame('a freshness proof with boot number 0 has a non-zero stamp or index');
   return null;
 }
 
-/** The rules between fields that hold for every honest sender, whatever its state. */
+/** Checks the relations between fields that hold for every correct sender, whatever its state. */
 function checkMessage(message: Message): void {
   switch (message.kind) {
     case 'RequestPreVote':
@@ -413,22 +414,26 @@ function checkMessage(message: Message): void {
   }
 }
 
-/** Only index 0 has term 0, and no log holds a term beyond its owner's. */
+/** Checks a log position: only index 0 has term 0, and no entry has a term higher than the sender's. */
 function checkPosition(what: string, index: number, logTerm: number, term: number): void {
   if ((index === 0) !== (logTerm === 0)) {
-    throw new MalformedFrame(`${what}Index ${index} with ${what}Term ${logTerm}`);
+    throw new MalformedFrame(
+      `${what}Index ${index} and ${what}Term ${logTerm} must be both zero or both positive`,
+    );
   }
   checkTermOf(what, logTerm, term);
 }
 
 function checkTermOf(what: string, logTerm: number, term: number): void {
-  if (logTerm > term) throw new MalformedFrame(`${what}Term ${logTerm} is beyond term ${term}`);
+  if (logTerm > term) throw new MalformedFrame(`${what}Term ${logTerm} is greater than term ${term}`);
 }
 
-/** Nothing is promised that was not verified. */
+/** A follower cannot acknowledge entries beyond those that it has verified against the leader's log. */
 function checkMatch(said: { readonly matchIndex: number; readonly verifiedIndex: number }): void {
   if (said.matchIndex > said.verifiedIndex) {
-    throw new MalformedFrame(`matchIndex ${said.matchIndex} is beyond verifiedIndex ${said.verifiedIndex}`);
+    throw new MalformedFrame(
+      `matchIndex ${said.matchIndex} is greater than verifiedIndex ${said.verifiedIndex}`,
+    );
   }
 }
 

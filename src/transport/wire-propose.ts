@@ -5,9 +5,16 @@ import type { HeaderReader } from './header-reader.ts';
 import type { HeaderWriter } from './header-writer.ts';
 import { type EntriesBounds, readEntries, writeEntries } from './wire-entries.ts';
 
-/** How proposals are handed to the leader. Written are the fields after the kind. */
+/**
+ * Encodes the messages that forward proposals to the leader. Each function handles the fields that follow the
+ * message kind.
+ */
 
-/** Proposals are written as the entries that they may become, numbered from 1. @returns the payloads, in order. */
+/**
+ * Writes the proposals in the format of log entries, numbered from 1.
+ *
+ * @returns the payloads, in order.
+ */
 export function writeProposeRequest(
   { requestId, leaderTerm: term, proposals }: ProposeRequest,
   writer: HeaderWriter,
@@ -22,7 +29,11 @@ export function writeProposeRequest(
   return writeEntries(entries, boundsIn(term), writer);
 }
 
-/** Reads the fields, which end the header, and the payloads. @throws MalformedFrame */
+/**
+ * Reads the remaining header fields and the payloads.
+ *
+ * @throws MalformedFrame
+ */
 export function readProposeRequest(reader: HeaderReader, bytes: Uint8Array): ProposeRequest {
   const requestId = reader.requestId();
   const leaderTerm = reader.integer('leaderTerm', 1);
@@ -30,7 +41,7 @@ export function readProposeRequest(reader: HeaderReader, bytes: Uint8Array): Pro
     if (entry.kind === 'command' || entry.kind === 'session') {
       return { kind: entry.kind, payload: entry.payload };
     }
-    throw new MalformedFrame(`a ${entry.kind} as a proposal`);
+    throw new MalformedFrame(`a ${entry.kind} entry cannot be proposed`);
   });
   return { kind: 'ProposeRequest', requestId, leaderTerm, proposals };
 }
@@ -56,11 +67,11 @@ export function readProposalsRefused(reader: HeaderReader): ProposalsRefused {
   const requestId = reader.requestId();
   const place = reader.integer('reason');
   const reason = refusals[place];
-  if (reason === undefined) throw new MalformedFrame(`unknown answer ${place} to a ProposeRequest`);
+  if (reason === undefined) throw new MalformedFrame(`unknown refusal reason ${place} in a ProposeAnswer`);
   return { kind: 'ProposeAnswer', requestId, accepted: false, reason };
 }
 
-/** A refusal is written as its place here. A place is never given to another refusal. */
+/** A refusal reason is encoded as its index in this array. An index must never be reassigned. */
 const refusals: readonly ProposeRefusal[] = [
   'not-leader',
   'transferring-leadership',
@@ -70,5 +81,5 @@ const refusals: readonly ProposeRefusal[] = [
   'not-received',
 ];
 
-/** All of them of the one term. */
+/** Returns bounds that require every entry to have the given term. */
 const boundsIn = (term: number): EntriesBounds => ({ prevLogIndex: 0, prevLogTerm: term, term });

@@ -4,7 +4,10 @@ import type { HeaderReader } from './header-reader.ts';
 import type { HeaderWriter } from './header-writer.ts';
 import { type EntriesBounds, readEntries, writeEntries } from './wire-entries.ts';
 
-/** How a damaged log is mended from another. Written are the fields after the kind. */
+/**
+ * Encodes the messages that repair a damaged log from another replica. Each function handles the fields that
+ * follow the message kind.
+ */
 
 export function writeRepairRequest(request: RepairRequest, writer: HeaderWriter): void {
   writer
@@ -27,29 +30,41 @@ export function readRepairRequest(reader: HeaderReader): RepairRequest {
   };
 }
 
-/** An anchor says nothing of what comes after it. */
+/**
+ * Checks that the range is not empty and ends at or before the anchor. A matching anchor entry proves that
+ * two logs agree only up to that entry.
+ */
 export function checkRepairRequest({ from, to, anchor }: RepairRequest): void {
-  if (to < from) throw new MalformedFrame(`entries ${from} to ${to} are none`);
-  if (anchor.index < to) throw new MalformedFrame(`the anchor ${anchor.index} lies before entry ${to}`);
+  if (to < from) throw new MalformedFrame(`the range of entries ${from} to ${to} is empty`);
+  if (anchor.index < to) throw new MalformedFrame(`the anchor ${anchor.index} is before entry ${to}`);
 }
 
-/** @returns the payloads, in order. @throws MalformedFrame */
+/**
+ * Writes a RepairAnswer that carries entries.
+ *
+ * @returns the payloads, in order.
+ * @throws MalformedFrame
+ */
 export function writeRepairEntries(
   { requestId, entries }: RepairEntries,
   writer: HeaderWriter,
 ): Uint8Array[] {
   const first = entries[0];
-  if (first === undefined) throw new MalformedFrame('no entries');
+  if (first === undefined) throw new MalformedFrame('a RepairAnswer has no entries');
   writer.requestId(requestId).integer('first index', first.index, 1);
   return writeEntries(entries, boundsFrom(first.index), writer);
 }
 
-/** Reads the fields, which end the header, and the payloads. @throws MalformedFrame */
+/**
+ * Reads the remaining header fields and the payloads.
+ *
+ * @throws MalformedFrame
+ */
 export function readRepairEntries(reader: HeaderReader, bytes: Uint8Array): RepairEntries {
   const requestId = reader.requestId();
   const firstIndex = reader.integer('first index', 1);
   const entries = readEntries(boundsFrom(firstIndex), reader, bytes);
-  if (entries.length === 0) throw new MalformedFrame('no entries');
+  if (entries.length === 0) throw new MalformedFrame('a RepairAnswer has no entries');
   return { kind: 'RepairAnswer', requestId, held: true, entries };
 }
 
@@ -61,14 +76,14 @@ export function readRepairRefused(reader: HeaderReader): RepairRefused {
   const requestId = reader.requestId();
   const place = reader.integer('reason');
   const reason = refusals[place];
-  if (reason === undefined) throw new MalformedFrame(`unknown answer ${place} to a RepairRequest`);
+  if (reason === undefined) throw new MalformedFrame(`unknown refusal reason ${place} in a RepairAnswer`);
   return { kind: 'RepairAnswer', requestId, held: false, reason };
 }
 
-/** A refusal is written as its place here. A place is never given to another refusal. */
+/** A refusal reason is encoded as its index in this array. An index must never be reassigned. */
 const refusals: readonly RepairRefusal[] = ['compacted', 'not-held'];
 
-/** What lies before them, and which terms they may have, the asker knows by its own log. */
+/** Returns bounds that allow any terms. The requesting replica checks the terms against its own log. */
 function boundsFrom(firstIndex: number): EntriesBounds {
   return { prevLogIndex: firstIndex - 1, prevLogTerm: 0, term: Number.MAX_SAFE_INTEGER };
 }

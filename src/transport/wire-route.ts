@@ -3,27 +3,35 @@ import { MalformedFrame } from './errors.ts';
 import type { HeaderReader } from './header-reader.ts';
 import { HeaderWriter, type WrittenValues } from './header-writer.ts';
 
-/** Who says something to whom: the values that every envelope's header begins with, behind the wire version. */
+/**
+ * The cluster, group, sender and recipient of an envelope. Every header starts with the wire version and
+ * these values.
+ */
 export type Route = Omit<Envelope, 'message'>;
 
-/** Told in the handshake and written in every envelope. Any change of the format is another version. */
+/**
+ * The version of the wire format, sent in the handshake and in every envelope. Any change to the format
+ * requires a new version.
+ */
 export const protocolVersion = 2;
 
-/** The wire version included. */
+/** The number of header values in a route, including the wire version. */
 export const routeValues = 8;
 
 /**
- * A replica says thousands of things a second to the same few others, and to check and write their names costs more than the rest of a
- * small message. So the last routes of each sender are kept for as long as it is.
+ * Returns the encoded route, from a cache if possible. A replica sends thousands of messages per second to
+ * the same few peers, and validating and encoding their names costs more than the rest of a small message.
+ * Recent routes are therefore cached for as long as the `route.from` object is alive.
  *
- * @throws MalformedFrame when the route breaks a rule of the format.
+ * @throws MalformedFrame if the route violates the format.
  */
 export function writtenRoute(route: Route): WrittenValues {
   const known = routesOf.get(route.from);
   if (known !== undefined) for (const one of known) if (isSame(one.route, route)) return one.written;
   const written = write(route);
   const { clusterId, group, from, to } = route;
-  // Copies, so that nobody can change what the bytes stand for.
+  // Copy the fields, so that later changes by the caller cannot make the cache key disagree with the cached
+  // bytes.
   const kept = { route: { clusterId, group, from: { ...from }, to: { ...to } }, written };
   routesOf.set(from, [...(known ?? []).slice(1 - ROUTES_MAX), kept]);
   return written;
@@ -33,7 +41,7 @@ export function writtenRoute(route: Route): WrittenValues {
 export function readRoute(reader: HeaderReader): Route {
   const version = reader.integer('wire version');
   if (version !== protocolVersion) {
-    throw new MalformedFrame(`wire version ${version}; this side speaks ${protocolVersion}`);
+    throw new MalformedFrame(`unsupported wire version ${version}, expected ${protocolVersion}`);
   }
   const group = reader.name('group');
   const clusterId = reader.hexIdOrNull('clusterId');
@@ -76,5 +84,5 @@ const routesOf = new WeakMap<
   readonly { readonly route: Route; readonly written: WrittenValues }[]
 >();
 
-/** Of one sender; more peers than that are served the slow way. */
+/** The number of routes cached per sender. Routes beyond it are encoded again when needed. */
 const ROUTES_MAX = 16;

@@ -7,15 +7,15 @@ import type { HeaderReader } from './header-reader.ts';
 import type { HeaderWriter } from './header-writer.ts';
 
 /**
- * One chunk of a snapshot. After the header comes its configuration, as JSON of as many bytes as the header
- * says, and then the chunk's data, which is all the rest.
+ * Encodes one chunk of a snapshot. The header is followed by the snapshot's configuration as JSON, whose
+ * length is in the header, and then by the chunk's data, which fills the rest of the message.
  */
 
 /**
- * Writes the fields after the term.
+ * Writes the fields that follow the term.
  *
- * @returns the configuration's bytes and the data.
- * @throws MalformedFrame when the configuration is none.
+ * @returns the encoded configuration and the chunk's data.
+ * @throws MalformedFrame if the configuration is invalid.
  */
 export function writeSnapshotChunk(message: InstallSnapshot, writer: HeaderWriter): Uint8Array[] {
   const { snapshot, offset, data } = message;
@@ -32,7 +32,8 @@ export function writeSnapshotChunk(message: InstallSnapshot, writer: HeaderWrite
 }
 
 /**
- * Reads the fields after the term, which end the header, and what follows it. The data is a view of `bytes`.
+ * Reads the header fields that follow the term, then the configuration and the data. The data is a view of
+ * `bytes`.
  *
  * @throws MalformedFrame
  */
@@ -45,7 +46,9 @@ export function readSnapshotChunk(term: Term, reader: HeaderReader, bytes: Uint8
   const configurationBytes = reader.integer('configuration bytes');
   const held = bytes.length - reader.position;
   if (configurationBytes > held) {
-    throw new MalformedFrame(`a configuration of ${configurationBytes} bytes in ${held}`);
+    throw new MalformedFrame(
+      `the configuration claims ${configurationBytes} bytes, but only ${held} follow the header`,
+    );
   }
   const dataAt = reader.position + configurationBytes;
   const configuration = parseConfiguration(bytes.subarray(reader.position, dataAt));
@@ -58,13 +61,15 @@ export function readSnapshotChunk(term: Term, reader: HeaderReader, bytes: Uint8
   };
 }
 
-/** The rules between fields that hold for every honest sender. */
+/** Checks the relations between the fields of a chunk that hold for every correct sender. */
 export function checkChunk({ term, snapshot, offset, data }: InstallSnapshot): void {
   if (snapshot.term > term) {
-    throw new MalformedFrame(`a snapshot of term ${snapshot.term} in a message of term ${term}`);
+    throw new MalformedFrame(`a snapshot of term ${snapshot.term} is in a message of the lower term ${term}`);
   }
   if (!(offset + data.length <= snapshot.size)) {
-    throw new MalformedFrame(`bytes ${offset} to ${offset + data.length} of a snapshot of ${snapshot.size}`);
+    throw new MalformedFrame(
+      `bytes ${offset} to ${offset + data.length} are outside a snapshot of ${snapshot.size} bytes`,
+    );
   }
 }
 
@@ -72,9 +77,9 @@ function parseConfiguration(bytes: Uint8Array): Configuration {
   try {
     return parseConfigurationValue(JSON.parse(decoder.decode(bytes)), 'configuration');
   } catch (cause) {
-    // Whatever the language itself throws at such bytes is no error of this side.
-    const why = cause instanceof MalformedEntry ? cause.reason : 'no JSON in UTF-8';
-    throw new MalformedFrame(`the snapshot's configuration: ${why}`, { cause });
+    // Any error from decoding or parsing these untrusted bytes means a malformed frame, not a local bug.
+    const why = cause instanceof MalformedEntry ? cause.reason : 'not valid UTF-8 JSON';
+    throw new MalformedFrame(`invalid snapshot configuration: ${why}`, { cause });
   }
 }
 

@@ -7,17 +7,18 @@ import { readRoute, routeValues, writtenRoute } from './wire-route.ts';
 export { protocolVersion } from './wire-route.ts';
 
 /**
- * The bytes of an envelope: one msgpack array as header (wire version, who to whom, message kind, the
- * fields of that kind by position), and after it what is large, raw and end to end: the payloads of the
- * entries, or a snapshot's configuration and data.
- * One envelope has one encoding. The same facts are checked when encoding and when decoding.
+ * The wire format of an envelope. The header is one MessagePack array: the wire version, the route, the
+ * message kind, and that kind's fields by position. Bulk data follows the header as raw, concatenated bytes:
+ * the payloads of entries, or a snapshot's configuration and data. Each envelope has exactly one encoding,
+ * and the same rules are checked when encoding and decoding.
  */
 
 /**
- * The envelope as bytes of its own, sharing nothing with it.
+ * Encodes an envelope. The result shares no memory with the envelope.
  *
- * @param headroomBytes bytes left unset before the first one, for a frame's head. Default 0.
- * @throws MalformedFrame when the envelope breaks a rule of the format.
+ * @param headroomBytes - The number of uninitialized bytes to reserve at the start, for a frame header.
+ *   Default 0.
+ * @throws MalformedFrame if the envelope violates the format.
  */
 export function encodeEnvelope(envelope: Envelope, headroomBytes = 0): Uint8Array {
   const { header, payloads } = written(envelope);
@@ -25,10 +26,11 @@ export function encodeEnvelope(envelope: Envelope, headroomBytes = 0): Uint8Arra
 }
 
 /**
- * The same in pieces, one behind the other. Payloads that are large are pieces by themselves, and the envelope's own: the same
- * go to every peer, and a copy for each would cost a large cluster more than all the rest. They must not change before they have left.
+ * Like `encodeEnvelope`, but returns consecutive pieces. Large payloads are returned as separate pieces
+ * without being copied. The same payloads go to every peer, and in a large cluster a copy per peer would
+ * dominate the cost of sending. The caller must not modify them until they are sent.
  *
- * @throws MalformedFrame as `encodeEnvelope` does.
+ * @throws MalformedFrame if the envelope violates the format.
  */
 export function encodeInPieces(envelope: Envelope, headroomBytes: number): [Uint8Array, ...Uint8Array[]] {
   const { header, payloads } = written(envelope);
@@ -38,7 +40,10 @@ export function encodeInPieces(envelope: Envelope, headroomBytes: number): [Uint
   return areLarge ? [header.pack([], headroomBytes), ...payloads] : [header.pack(payloads, headroomBytes)];
 }
 
-/** On average. A piece costs about as much as a copy of this. */
+/**
+ * The average payload size above which payloads are sent as separate pieces. Sending one more piece costs
+ * about as much as copying this many bytes.
+ */
 const LARGE_BYTES = 16 * 1024;
 
 function written(envelope: Envelope): {
@@ -50,12 +55,14 @@ function written(envelope: Envelope): {
 }
 
 /**
- * The envelope that `bytes` hold. Payloads are views of `bytes`, which must not change afterwards.
+ * Decodes an envelope. Its payloads are views of `bytes`, which the caller must not modify afterwards.
  *
- * @throws MalformedFrame, and nothing else, when they hold none; `reason` says why.
+ * @throws MalformedFrame, and no other error, if `bytes` is not a valid envelope. Its `reason` describes the
+ *   problem.
  */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
-  // Payloads are plain Uint8Arrays wherever the bytes came from, so envelopes compare and clone alike.
+  // Make payloads plain Uint8Arrays even if `bytes` is a Buffer, so that all envelopes compare and clone the
+  // same way.
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   const reader = new HeaderReader(plain);
   const valueCount = reader.arrayLength('header');

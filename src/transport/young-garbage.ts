@@ -1,10 +1,12 @@
 /**
- * Makes V8 look at young garbage often enough for a busy connection (docs/decisions/0021).
+ * Allocates short-lived garbage in proportion to `bufferBytes`, so that V8 runs minor GCs often enough for a
+ * busy connection (docs/decisions/0021).
  *
- * V8 collects what is young when its young heap is full, and the bytes of buffers lie outside of that. They do count towards the thorough
- * collection, which begins after some 8 MiB of them, dead or not, and marks the whole heap of the program. A replica makes buffers of all
- * that it receives, and few objects beside them: it would have several of those a second. So the young heap is filled in step with the
- * buffers, and the cheap collection comes first and frees them.
+ * V8 runs a minor GC when its young generation is full, but buffer contents live outside the heap and do not
+ * fill it. They do count towards a major GC, which starts after about 8 MiB of buffers, live or dead, and
+ * marks the whole heap. A replica allocates buffers for everything that it receives and few other objects, so
+ * it would trigger several major GCs per second. Filling the young generation in step with the buffers makes
+ * a minor GC free them first.
  */
 export function matchWithGarbage(bufferBytes: number): void {
   garbage.owedBytes += bufferBytes;
@@ -13,9 +15,12 @@ export function matchWithGarbage(bufferBytes: number): void {
   }
 }
 
-/** What nobody keeps, the compiler would not make. */
+/**
+ * `last` holds the latest allocation, because the optimizing compiler would remove an allocation that is
+ * never stored.
+ */
 const garbage: { owedBytes: number; last: unknown } = { owedBytes: 0, last: null };
 
-/** From 128 KiB on an object is put elsewhere. */
+/** The size of each allocation. V8 puts objects of 128 KiB or more in its large-object space. */
 const PIECE_BYTES = 64 * 1024;
 const ELEMENT_BYTES = 8;

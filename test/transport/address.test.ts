@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { formatAddress, isWildcard, parseAddress } from '../../src/transport/address.ts';
 
-describe('an address', () => {
+describe('parseAddress() and formatAddress()', () => {
   const good: readonly [string, string, number][] = [
     ['127.0.0.1:7001', '127.0.0.1', 7001],
     ['node-1.example:1', 'node-1.example', 1],
@@ -9,7 +9,7 @@ describe('an address', () => {
     ['localhost:0', 'localhost', 0],
   ];
   for (const [text, host, port] of good) {
-    it(`${text} is read, and written again as it was`, () => {
+    it(`round-trip ${text}`, () => {
       const address = parseAddress(text);
       expect(address).toEqual({ host, port });
       if (typeof address !== 'string') expect(formatAddress(address)).toBe(text);
@@ -28,18 +28,21 @@ describe('an address', () => {
     'a b:1',
     '[]:1',
   ]) {
-    it(`${JSON.stringify(text)} is refused with the form expected`, () => {
-      expect(parseAddress(text)).toMatch(/is no address: expected host:port, such as/);
+    it(`reject ${JSON.stringify(text)} with a message that shows the expected format`, () => {
+      expect(parseAddress(text)).toMatch(/is not an address: expected host:port, such as/);
     });
   }
 });
 
-describe('an address that stands for every interface', () => {
-  it.each(['0.0.0.0', '0', '::', '::0', '0:0:0:0:0:0:0:0', '::ffff:0.0.0.0'])('%s', (host) => {
+describe('isWildcard()', () => {
+  it.each(['0.0.0.0', '0', '::', '::0', '0:0:0:0:0:0:0:0', '::ffff:0.0.0.0'])('is true for %s', (host) => {
     expect(isWildcard({ host, port: 7001 })).toBe(true);
   });
 
-  it.each(['127.0.0.1', '10.0.0.0', '::1', '0::1', 'fe80::', 'localhost', 'a0'])('is not %s', (host) => {
-    expect(isWildcard({ host, port: 7001 })).toBe(false);
-  });
+  it.each(['127.0.0.1', '10.0.0.0', '::1', '0::1', 'fe80::', 'localhost', 'a0'])(
+    'is false for %s',
+    (host) => {
+      expect(isWildcard({ host, port: 7001 })).toBe(false);
+    },
+  );
 });

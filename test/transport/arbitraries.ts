@@ -14,7 +14,7 @@ import type {
   RepairRefusal,
 } from '../../src/raft/message.ts';
 
-/** Plain objects only: the decoder makes no others, and comparisons are strict. */
+/** Generates plain objects only, because the decoder produces no others and the comparisons are strict. */
 const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
   fc.record<T>(model, { noNullPrototype: true });
 
@@ -22,14 +22,14 @@ const nameCharacters = [...'ABCXYZabcxyz019._-'];
 const name = fc.string({ unit: fc.constantFrom(...nameCharacters), minLength: 1, maxLength: 64 });
 const hexId = fc.string({ unit: fc.constantFrom(...'0123456789abcdef'), minLength: 16, maxLength: 16 });
 
-/** Integers around every width that the header writes differently. */
+/** Integers near each boundary at which the header's integer encoding changes width. */
 const number = fc.oneof(
   fc.nat(200),
   fc.constantFrom(127, 128, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 40, 2 ** 53 - 2),
 );
 const positive = number.map((n) => n + 1);
 
-/** An index with the term of its entry, in a log of someone whose term is `term`. */
+/** Generates a log position (index and term) that is valid for a replica whose current term is `term`. */
 const positionIn = (term: number): fc.Arbitrary<{ index: number; term: number }> =>
   fc.oneof(
     fc.constant({ index: 0, term: 0 }),
@@ -187,7 +187,7 @@ const moment = fc.oneof(number, fc.double({ min: 0.001, max: 1e6, noNaN: true })
 
 const readId = record({ boot: number, sequence: number });
 
-/** Every kind of message, each as an honest replica could send it. */
+/** Generators for every message kind. They produce only messages that a correct replica could send. */
 export const messages = {
   RequestPreVote: voteRequest('RequestPreVote'),
   PreVoteResponse: voteAnswer('PreVoteResponse'),

@@ -19,18 +19,18 @@ export interface Assault {
 }
 
 export interface Survived {
-  /** Bytes by which the heap and its buffers are larger than after a tenth of the frames. */
+  /** The growth of the heap and of buffers, in bytes, since the first tenth of the frames was sent. */
   readonly growthBytes: number;
   readonly stats: TransportStats;
-  /** Messages for the core that came through. */
+  /** The number of envelopes that the transport delivered. */
   readonly envelopes: number;
-  /** Entries that the log of a node has more than before. */
+  /** The number of entries appended to the node's log during the run. */
   readonly entries: number;
-  /** Connections of senders without rights that were answered with what only the cluster knows. */
+  /** The number of unauthorized connections whose responses contained `SECRET`. */
   readonly leaks: number;
 }
 
-/** What is attacked: on an own port of the loopback interface. */
+/** The endpoint or node under test, which listens on its own loopback port. */
 interface Target {
   readonly transport: TcpTransport;
   envelopes(): number;
@@ -39,10 +39,10 @@ interface Target {
 }
 
 const CONNECTIONS_AT_ONCE = 20;
-/** It stands in the state machine, and so in answers to queries. */
+/** A value stored in the state machine, which therefore appears in responses to reads. */
 const SECRET = 7_131_719_232_931;
 
-/** Sends so many frames of garbage, and looks at what they left behind. */
+/** Sends `frames` frames of garbage to a new local endpoint, and reports their effect on it. */
 export async function assault({ link, as, frames, seed }: Assault): Promise<Survived> {
   const tls = link === 'encrypted' ? { tls: certificateOf('n1') } : {};
   const transport = tcpTransport({ listen: '127.0.0.1:0', ...tls });
@@ -55,7 +55,8 @@ export async function assault({ link, as, frames, seed }: Assault): Promise<Surv
   let leaks = 0;
   try {
     for (let round = 0; round < rounds; round += 1) {
-      // What the runtime keeps for itself (code, pools) grows at first; it is not what is measured.
+      // Take the baseline after a warm-up, because the runtime's own memory (compiled code, pools) grows at
+      // first.
       if (round === Math.floor(rounds / 10)) before = await bytesInUse();
       const senders = Array.from({ length: CONNECTIONS_AT_ONCE }, async (_, sender) => {
         const dial = link === 'plain' ? dialPlain : (DIALLERS[draw(DIALLERS.length)] ?? dialPlain);
@@ -121,7 +122,7 @@ const dialWith =
 const dialAsClient = dialWith(certificateOf('client'));
 const DIALLERS = [dialPlain, dialWith({}), dialWith(certificateOf('strange-client')), dialAsClient];
 
-/** @returns all that was answered. */
+/** Sends `stream` and returns all bytes received in response. */
 function send(socket: Socket, stream: Uint8Array): Promise<Buffer> {
   const answers: Buffer[] = [];
   return new Promise((resolve) => {
@@ -142,7 +143,10 @@ function packed(value: number): Buffer {
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-/** The buffers of what one collection finds are given back behind it, and counted until then. */
+/**
+ * Returns the memory in use after garbage collection. Collects several times, because buffers are freed
+ * asynchronously after a collection and are counted until then.
+ */
 async function bytesInUse(): Promise<number> {
   for (let collection = 0; collection < 3; collection += 1) {
     collectGarbage();

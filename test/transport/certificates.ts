@@ -5,7 +5,7 @@ const read = (name: string) => readFileSync(new URL(`../fixtures/tls/${name}`, i
 
 type Holder = 'n1' | 'n2' | 'n3' | 'client';
 
-/** For tests alone; `stranger` calls itself n2, and another authority says so. */
+/** Loads a test certificate. `stranger` claims to be n2, but is signed by a different authority. */
 export function certificateOf(
   name: Holder | `${Holder}-renewed` | 'stranger' | 'strange-client' | 'expired',
 ): TlsOptions {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MalformedFrame } from '../../src/transport/errors.ts';
 import { encodeFrame, FrameReader, frameHeadBytes, sealFrame } from '../../src/transport/frame.ts';
 
-/** Bodies read from the chunks, and whether the stream was found malformed. */
+/** Returns the frame bodies read from `chunks`, and whether the stream was malformed. */
 function readAll(
   chunks: readonly Uint8Array[],
   bodyBytesMax = 1 << 20,
@@ -27,7 +27,7 @@ const bytesOf = (...frames: Uint8Array[]): Uint8Array =>
 const pattern = (length: number): Uint8Array => Uint8Array.from({ length }, (_, i) => (i * 7) % 256);
 
 describe('frames', () => {
-  it('come back whole however the stream is chunked', () => {
+  it('are read back intact however the stream is chunked', () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
     const cuts = fc.array(fc.nat(2000), { maxLength: 30 });
     fc.assert(
@@ -48,7 +48,7 @@ describe('frames', () => {
     );
   });
 
-  it('come back when every byte arrives alone', () => {
+  it('are read back when the bytes arrive one at a time', () => {
     const stream = bytesOf(
       encodeFrame(pattern(5000)),
       encodeFrame(new Uint8Array(0)),
@@ -66,7 +66,7 @@ describe('frames', () => {
     expect(reader.next()).toBeNull();
   });
 
-  it('that come alone and are small share memory', () => {
+  it('that arrive in small separate chunks share a buffer', () => {
     const reader = new FrameReader(100);
     const bodies = Array.from({ length: 100 }, (_, i) => {
       reader.push(encodeFrame(pattern(i + 1)));
@@ -76,7 +76,7 @@ describe('frames', () => {
     expect(new Set(bodies.map((body) => body?.buffer)).size).toBeLessThan(5);
   });
 
-  it('handed out do not change when later bytes arrive', () => {
+  it('already returned do not change when more bytes arrive', () => {
     const first = encodeFrame(pattern(50));
     const reader = new FrameReader(100);
     reader.push(first.subarray(0, 20));
@@ -88,7 +88,7 @@ describe('frames', () => {
     expect(body).toEqual(pattern(50));
   });
 
-  it('do not depend on the chunk a partial one came in', () => {
+  it('that are incomplete survive the reuse of the chunk that they started in', () => {
     const frame = encodeFrame(pattern(50));
     const reader = new FrameReader(100);
     const reused = Buffer.from(frame.subarray(0, 20));
@@ -99,7 +99,7 @@ describe('frames', () => {
     expect(reader.next()).toEqual(pattern(50));
   });
 
-  it('sealed in place equal those made around a copy', () => {
+  it('built in place by sealFrame() equal those from encodeFrame()', () => {
     const frame = new Uint8Array(frameHeadBytes + 9);
     frame.set(pattern(9), frameHeadBytes);
     sealFrame(frame);
@@ -107,23 +107,23 @@ describe('frames', () => {
   });
 });
 
-describe('a damaged stream', () => {
+describe('FrameReader on a damaged or hostile stream', () => {
   const stream = bytesOf(encodeFrame(pattern(40)), encodeFrame(pattern(7)));
   const intact = [[...pattern(40)], [...pattern(7)]];
 
-  it('with any single byte changed to anything yields no frame that was not sent', () => {
+  it('never returns a frame that was not sent, whichever single byte is changed', () => {
     for (let at = 0; at < stream.length; at += 1) {
       for (let flip = 1; flip < 256; flip += 1) {
         const damaged = stream.slice();
         damaged[at] = (stream[at] ?? 0) ^ flip;
         const { bodies } = readAll([damaged]);
-        // The frame before the damage stands; the damaged one and all after it never arrive.
+        // A frame before the damage is returned. The damaged frame and all later ones are not.
         expect(bodies, `byte ${at} ^ ${flip}`).toEqual(at < 48 ? [] : intact.slice(0, 1));
       }
     }
   });
 
-  it('cut anywhere yields the whole frames before the cut', () => {
+  it('returns only the complete frames of a truncated stream', () => {
     for (let length = 0; length < stream.length; length += 1) {
       expect(readAll([stream.subarray(0, length)]), `first ${length}`).toEqual({
         bodies: intact.slice(0, length >= 48 ? 1 : 0),
@@ -132,14 +132,14 @@ describe('a damaged stream', () => {
     }
   });
 
-  it('is refused at the head, before the body comes, when a length is beyond the limit', () => {
+  it('rejects an oversized frame from its header, before the body arrives', () => {
     const head = encodeFrame(pattern(101)).subarray(0, frameHeadBytes);
     expect(readAll([head], 100).bad).toBe(true);
     expect(readAll([head.subarray(0, 3), head.subarray(3)], 100).bad).toBe(true);
     expect(readAll([encodeFrame(pattern(100))], 100)).toEqual({ bodies: [[...pattern(100)]], bad: false });
   });
 
-  it('that claims a long frame makes no room for it', () => {
+  it('does not allocate memory for the length that a frame claims', () => {
     const head = new Uint8Array(frameHeadBytes);
     new DataView(head.buffer).setUint32(0, 2 ** 31 - 1);
     const before = process.memoryUsage().arrayBuffers;
@@ -153,7 +153,7 @@ describe('a damaged stream', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(1 << 20);
   });
 
-  it('gathers a large frame from small chunks in linear time', () => {
+  it('assembles a large frame from small chunks in a buffer of at most twice its size', () => {
     const frame = encodeFrame(pattern(8 << 20));
     const reader = new FrameReader(8 << 20);
     let copies = 0;
@@ -165,7 +165,7 @@ describe('a damaged stream', () => {
     }
     expect(copies).toBe(Math.ceil(frame.length / 1000));
     expect(body?.length).toBe(8 << 20);
-    // Gathered by doubling: the buffer is at most twice what the frame needs.
+    // The buffer grows by doubling, so it is at most twice the size of the frame.
     expect(body?.buffer.byteLength).toBeLessThanOrEqual(2 * frame.length);
   });
 });

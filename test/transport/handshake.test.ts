@@ -34,16 +34,20 @@ const answered = (other: TransportIdentity, receiver: string, local: TransportId
 
 describe('a hello', () => {
   const table: readonly [string, Refusal | null, Refusal['reason'] | 'welcome'][] = [
-    // what                              verdict                                             expected
-    ['of the same cluster', hear(identity('a', one), 'b', identity('b', one)), 'welcome'],
-    ['of no cluster yet', hear(identity('a'), 'b', identity('b', one)), 'welcome'],
-    ['to a replica of no cluster yet', hear(identity('a', one), 'b', identity('b')), 'welcome'],
-    ['of neither a cluster', hear(identity('a'), 'b', identity('b')), 'welcome'],
-    ['of another cluster', hear(identity('a', one), 'b', identity('b', two)), 'other-cluster'],
-    ['for another replica', hear(identity('a', one), 'c', identity('b', one)), 'other-receiver'],
-    ['of the very pair that it reaches', hear(identity('b', one), 'b', identity('b', one)), 'other-receiver'],
+    // Columns: description, actual verdict, expected verdict.
+    ['from the same cluster', hear(identity('a', one), 'b', identity('b', one)), 'welcome'],
+    ['from a replica without a cluster', hear(identity('a'), 'b', identity('b', one)), 'welcome'],
+    ['to a replica without a cluster', hear(identity('a', one), 'b', identity('b')), 'welcome'],
+    ['between two replicas without a cluster', hear(identity('a'), 'b', identity('b')), 'welcome'],
+    ['from another cluster', hear(identity('a', one), 'b', identity('b', two)), 'other-cluster'],
+    ['addressed to another replica', hear(identity('a', one), 'c', identity('b', one)), 'other-receiver'],
     [
-      "of another incarnation of the receiver's id",
+      "with the receiver's own id and incarnation",
+      hear(identity('b', one), 'b', identity('b', one)),
+      'other-receiver',
+    ],
+    [
+      "from another incarnation of the receiver's id",
       hear(reborn('b', one), 'b', identity('b', one)),
       'welcome',
     ],
@@ -54,7 +58,7 @@ describe('a hello', () => {
     });
   }
 
-  it('for data is the seven values that the first release knows; one for the urgent lane says so', () => {
+  it('has the seven values of the first release on the data lane, and names the lane if it is urgent', () => {
     const sender = identity('a', one);
     const data = encodeHello({ sender, receiver: 'b', lane: 'data' });
     const first = new Packr({ useRecords: false }).pack(['kontiki', 2, one, 'a', sender.incarnation, 2, 'b']);
@@ -64,7 +68,7 @@ describe('a hello', () => {
     expect(decodeHello(encodeHello(urgent))).toEqual(urgent);
   });
 
-  it('of another version is told so, whatever follows the version', () => {
+  it('with another version is refused as other-version, whatever follows the version', () => {
     const body = new Packr({ useRecords: false }).pack(['kontiki', 7, { anything: [1, 2] }]);
     expect(judgeHello(decodeHello(body), identity('b'))).toMatchObject({
       reason: 'other-version',
@@ -72,7 +76,7 @@ describe('a hello', () => {
     });
   });
 
-  it('fits the limit of a handshake with the longest names', () => {
+  it('fits the handshake size limit even with the longest ids', () => {
     const id = 'x'.repeat(64);
     expect(encodeHello({ sender: identity(id, one), receiver: id, lane: 'urgent' }).length).toBeLessThan(
       handshakeBytesMax,
@@ -80,12 +84,12 @@ describe('a hello', () => {
   });
 });
 
-describe('an answer', () => {
+describe('the response to a hello', () => {
   const table: readonly [string, Refusal | null, Refusal['reason'] | 'welcome'][] = [
-    ['from whom was meant', answered(identity('b', one), 'b', identity('a', one)), 'welcome'],
-    ['from someone else', answered(identity('c', one), 'b', identity('a', one)), 'other-receiver'],
+    ['from the intended replica', answered(identity('b', one), 'b', identity('a', one)), 'welcome'],
+    ['from a different replica', answered(identity('c', one), 'b', identity('a', one)), 'other-receiver'],
     ['from another cluster', answered(identity('b', two), 'b', identity('a', one)), 'other-cluster'],
-    ['from one of no cluster yet', answered(identity('b'), 'b', identity('a', one)), 'welcome'],
+    ['from a replica without a cluster', answered(identity('b'), 'b', identity('a', one)), 'welcome'],
   ];
   for (const [what, verdict, expected] of table) {
     it(`${what}: ${expected}`, () => {
@@ -93,30 +97,30 @@ describe('an answer', () => {
     });
   }
 
-  it('that refuses carries its reason and words', () => {
+  it('carries the reason and message of a refusal', () => {
     const refusal: Refusal = { reason: 'other-cluster', message: 'check the data directory' };
     expect(judgeAnswer(encodeRefusal(refusal), 'b', identity('a'))).toEqual(refusal);
   });
 
-  it('that refuses in many or strange words still fits and arrives', () => {
+  it('fits the size limit and decodes when a refusal message is long or not ASCII', () => {
     const refusal: Refusal = { reason: 'timeout', message: `naïve ${'long '.repeat(500)}` };
     const body = encodeRefusal(refusal);
     expect(body.length).toBeLessThan(handshakeBytesMax);
     expect(judgeAnswer(body, 'b', identity('a'))?.message).toMatch(/^na\?ve long/);
   });
 
-  it('of another version is told so', () => {
+  it('is reported as other-version if it has another version', () => {
     const body = new Packr({ useRecords: false }).pack(['kontiki', 1, 'refused', 'other-version', 'x']);
     expect(judgeAnswer(body, 'b', identity('a'))?.reason).toBe('other-version');
   });
 });
 
-describe('bytes that are no handshake', () => {
+describe('bytes that are not a valid handshake', () => {
   const hello = encodeHello({ sender: identity('a', one), receiver: 'b', lane: 'data' });
   const urgent = encodeHello({ sender: identity('a', one), receiver: 'b', lane: 'urgent' });
   const welcome = encodeWelcome(identity('b', one));
 
-  it('are refused as malformed, and as nothing else', () => {
+  it('are refused as malformed, and never with another error', () => {
     const bodies = fc.oneof(
       fc.uint8Array({ maxLength: 100 }),
       fc.tuple(fc.constantFrom(hello, urgent, welcome), fc.nat(), fc.nat(255)).map(([body, at, to]) => {
@@ -141,15 +145,17 @@ describe('bytes that are no handshake', () => {
     );
   });
 
-  it('are refused when cut or lengthened', () => {
+  it('are refused when a valid handshake is truncated or has trailing bytes', () => {
     for (let length = 0; length < hello.length; length += 1) {
       expect(() => decodeHello(hello.subarray(0, length)), `first ${length}`).toThrow(MalformedFrame);
     }
-    expect(() => decodeHello(Uint8Array.from([...hello, 0]))).toThrow(/1 bytes after a handshake/);
-    expect(() => judgeAnswer(Uint8Array.from([...welcome, 0]), 'b', identity('a'))).toThrow(/1 bytes after/);
+    expect(() => decodeHello(Uint8Array.from([...hello, 0]))).toThrow(/1 trailing bytes after the handshake/);
+    expect(() => judgeAnswer(Uint8Array.from([...welcome, 0]), 'b', identity('a'))).toThrow(
+      /1 trailing bytes after/,
+    );
   });
 
-  it('are refused when they are the wrong way round', () => {
+  it('are refused when a welcome is sent as a hello, or a hello as a welcome', () => {
     expect(() => decodeHello(welcome)).toThrow(MalformedFrame);
     expect(() => judgeAnswer(hello, 'b', identity('a'))).toThrow(MalformedFrame);
   });

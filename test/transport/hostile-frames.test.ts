@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { assault } from './assault.ts';
 
-// `npm run campaign` sends a million to each.
+// `npm run campaign` sends a million frames for each combination.
 const frames = 20_000;
 
 describe.each([
@@ -9,12 +9,13 @@ describe.each([
   ['plain', 'client'],
   ['encrypted', 'peer'],
   ['encrypted', 'client'],
-] as const)('hostile frames at a %s port, as a %s', (link, as) => {
-  it('crash nothing, leave nothing behind, and find nothing out', async () => {
+] as const)('hostile frames on a %s port, from a supposed %s', (link, as) => {
+  it('cause no crash, no memory growth and no data leak', async () => {
     const { growthBytes, stats, envelopes, entries, leaks } = await assault({ link, as, frames, seed: 2 });
     expect(growthBytes).toBeLessThan(4 << 20);
     expect(leaks).toBe(0);
-    // The garbage was of both sorts: refused as a greeting, and refused after a good one.
+    // Check that both kinds of garbage occurred: refused during the handshake, and refused after a valid
+    // handshake.
     expect(stats.refusals?.['not-kontiki']).toBeGreaterThan(1);
     if (link === 'plain' || as === 'client') expect(stats.badFrames).toBeGreaterThan(1);
     if (link === 'encrypted') expect(stats.refusals?.['not-trusted']).toBeGreaterThan(1);

@@ -5,14 +5,14 @@ import { encodeHello } from '../../src/transport/handshake.ts';
 import { encodeEnvelope } from '../../src/transport/wire.ts';
 import { append, envelope, identityOf } from './tcp-world.ts';
 
-/** Whom a sender of garbage pretends to be. */
+/** The role that a sender of garbage claims. */
 export type Role = 'peer' | 'client';
 
 export const FRAMES_PER_CONNECTION = 500;
 
 type Draw = (below: number) => number;
 
-/** Mulberry32: the same garbage every time. */
+/** A seeded random number generator (Mulberry32), so that the garbage is reproducible. */
 export function generator(seed: number): Draw {
   let state = seed;
   return (below) => {
@@ -23,7 +23,7 @@ export function generator(seed: number): Draw {
   };
 }
 
-/** What somebody of this name would say to `target`, if it were in order. */
+/** Returns a valid hello and valid frame bodies that the sender `id` could send to `target`. */
 function genuineOf(role: Role, id: string, target: string): { hello: Uint8Array; bodies: Uint8Array[] } {
   if (role === 'peer') {
     const vote = { term: 9, lastLogIndex: 4, lastLogTerm: 2, leadershipTransfer: false };
@@ -51,7 +51,7 @@ function genuineOf(role: Role, id: string, target: string): { hello: Uint8Array;
   };
 }
 
-/** Messages of clients stand behind their lengths. */
+/** Adds the length prefix that each client message has within a frame. */
 function withLength(message: Uint8Array): Uint8Array {
   const length = Buffer.alloc(4);
   length.writeUInt32BE(message.length);
@@ -59,8 +59,9 @@ function withLength(message: Uint8Array): Uint8Array {
 }
 
 /**
- * Makes what one connection sends: noise, framed noise, and genuine messages with one byte changed in them. A connection ends at
- * its first bad frame, so garbage alone would hardly reach beyond it: half of them greet and are in order up to a random place.
+ * Returns a generator of the bytes that one connection sends: raw noise, framed noise, and valid messages
+ * with one byte changed. A connection closes at its first bad frame, so half of the streams start with a
+ * valid handshake and stay valid up to a random point.
  */
 export function hostileStreams(draw: Draw, role: Role, target: string): (sender: number) => Uint8Array {
   const genuine = new Map<number, ReturnType<typeof genuineOf>>();

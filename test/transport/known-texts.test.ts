@@ -3,7 +3,7 @@ import { textAt } from '../../src/transport/known-texts.ts';
 
 const read = (text: string) => textAt(Buffer.from(`<${text}>`, 'latin1'), 1, 1 + text.length);
 
-it('texts of one length that end alike are each read and judged as themselves, again and again', () => {
+it('strings that collide in the cache are each decoded and validated correctly, on repeated reads too', () => {
   const expected = [
     { text: '0123456789abcdef', isName: true, isHexId: true },
     { text: 'x123456789abcdef', isName: true, isHexId: false },

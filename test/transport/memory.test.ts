@@ -40,7 +40,7 @@ describe('the memory network', () => {
     expect(received.length).toBe(1);
   });
 
-  it('delivers by its clock, after its latency', async () => {
+  it('delivers after latencyMs when it has a clock', async () => {
     const timers: { delayMs: number; callback: () => void }[] = [];
     const clock: Clock = {
       now: () => 0,
@@ -63,7 +63,7 @@ describe('the memory network', () => {
     expect(a.stats().queuedBytes).toBe(0);
   });
 
-  it('drops what is sent over a cut link, that way only, until it heals', async () => {
+  it('drops messages over a cut link in that direction only, until the link is healed', async () => {
     const network = memoryNetwork();
     const { a, received } = await openPair(network);
     network.cut({ from: 'a', to: 'b' });
@@ -78,7 +78,7 @@ describe('the memory network', () => {
     expect(received.map(({ to }) => to.id)).toEqual(['a', 'b']);
   });
 
-  it('loses what is under way to an endpoint that closes', async () => {
+  it('loses messages in flight to an endpoint that closes', async () => {
     const network = memoryNetwork();
     const { a, received } = await openPair(network);
     a.send(query('a', 'a'));

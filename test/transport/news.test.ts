@@ -13,8 +13,8 @@ const refused = (port: number, message = 'n3 belongs to another cluster'): Trans
 });
 const lost: TransportEvent = { kind: 'disconnected', peer: 'n3', reason: 'cannot connect to 10.0.0.3:7001' };
 
-describe('what a transport tells', () => {
-  it('is told once, from whatever port it comes, and again after an hour', () => {
+describe('the transport event throttle', () => {
+  it('emits a repeated event once, whatever its source port, and again after an hour', () => {
     const clock = new ManualClock();
     const news = new News(clock);
     expect([refused(1), refused(2), lost, lost].map((event) => news.isNews(event))).toEqual([
@@ -30,7 +30,7 @@ describe('what a transport tells', () => {
     expect([news.isNews(refused(5)), news.isNews(refused(6))]).toEqual([true, false]);
   });
 
-  it('is news once there was a connection with that peer, and only with that one', () => {
+  it('emits a failure again after a successful connection, but only for that peer', () => {
     const news = new News(new ManualClock());
     const other: TransportEvent = { ...lost, peer: 'n33' };
     for (const event of [lost, other]) news.isNews(event);
@@ -40,7 +40,7 @@ describe('what a transport tells', () => {
     expect([news.isNews(connected), news.isNews(connected)]).toEqual([true, true]);
   });
 
-  it('is remembered in a bounded number', () => {
+  it('tracks at most 256 distinct events and evicts the oldest', () => {
     const news = new News(new ManualClock());
     for (let i = 0; i < 257; i += 1) news.isNews(refused(1, `stranger ${i}`));
     expect(news.isNews(refused(1, 'stranger 1'))).toBe(false);
@@ -48,11 +48,11 @@ describe('what a transport tells', () => {
   });
 });
 
-describe('the reason of a failed connection', () => {
+describe('errorReason()', () => {
   it.each([
-    ['its own words', new Error('it is gone'), 'it is gone'],
+    ['the message of an error', new Error('it is gone'), 'it is gone'],
     [
-      'those of each address of a name',
+      'the distinct inner messages of an AggregateError',
       new AggregateError([
         new Error('refused ::1'),
         new Error('refused 127.0.0.1'),
@@ -60,9 +60,13 @@ describe('the reason of a failed connection', () => {
       ]),
       'refused ::1; refused 127.0.0.1',
     ],
-    ['its code', Object.assign(new Error(), { code: 'ECONNRESET' }), 'ECONNRESET'],
-    ['at least its name', new TypeError(), 'TypeError'],
-  ])('is %s', (_what, error, reason) => {
+    [
+      'the code of an error without a message',
+      Object.assign(new Error(), { code: 'ECONNRESET' }),
+      'ECONNRESET',
+    ],
+    ['the name of an error without a message or code', new TypeError(), 'TypeError'],
+  ])('returns %s', (_what, error, reason) => {
     expect(errorReason(error)).toBe(reason);
   });
 });

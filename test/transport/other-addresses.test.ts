@@ -30,14 +30,14 @@ describe.each(Object.entries(endpointsOf))(
     });
     afterEach(() => world.close());
 
-    /** An address at which nobody is, and was before. */
+    /** Returns an address at which an endpoint was open but no longer is. */
     const nowhere = async (): Promise<string> => {
       const gone = await world.open('gone');
       await gone.close();
       return gone.address;
     };
 
-    it('is found at the first where it answers, and there when it moves on', async () => {
+    it('is reached at the first address where it responds, also after it moves to another', async () => {
       const [a, b, empty] = [await world.open('a'), await world.open('b'), await nowhere()];
       const { id, incarnation } = b;
       const addresses = { address: empty, otherAddresses: [await nowhere(), b.address] };
@@ -48,7 +48,7 @@ describe.each(Object.entries(endpointsOf))(
       await world.reach(a, moved);
     });
 
-    it('is not taken for somebody else who lives at one of them', async () => {
+    it('is not confused with a different replica at one of its addresses', async () => {
       const [a, b, c] = [await world.open('a'), await world.open('b'), await world.open('c')];
       const { id, incarnation } = b;
       a.transport.setPeers([{ id, incarnation, address: c.address, otherAddresses: [b.address] }]);
@@ -56,7 +56,7 @@ describe.each(Object.entries(endpointsOf))(
       expect(c.received).toEqual([]);
     });
 
-    it('is not taken for a double of it at an old address, though it is down for a moment', async () => {
+    it('is not confused with another incarnation at a fallback address while it is briefly down', async () => {
       const [a, b, double] = [
         await world.open('a'),
         await world.open('b'),

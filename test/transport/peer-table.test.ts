@@ -9,7 +9,7 @@ const peer = fc.record({
   address: fc.constantFrom('1', '2', '3'),
 });
 
-/** The rule of `send`, word by word. */
+/** A literal implementation of the lookup rule documented on `Transport.send`. */
 function naiveFind(peers: readonly Peer[], id: string, incarnation: string | null): Peer | undefined {
   const named = peers.filter((one) => one.id === id);
   if (incarnation === null) return named[0];
@@ -18,8 +18,8 @@ function naiveFind(peers: readonly Peer[], id: string, incarnation: string | nul
   );
 }
 
-describe('the table of peers', () => {
-  it('finds whom the rule says, in every list', () => {
+describe('PeerTable', () => {
+  it('find() agrees with the documented lookup rule for any peer list', () => {
     const table = new PeerTable();
     fc.assert(
       fc.property(fc.array(peer, { maxLength: 6 }), (peers) => {
@@ -34,7 +34,7 @@ describe('the table of peers', () => {
     );
   });
 
-  it('tells a list that it has from another in any one thing', () => {
+  it('set() reports a change exactly when the list differs in order, length or any field', () => {
     const table = new PeerTable();
     const list: Peer[] = [
       { id: 'a', incarnation: 'x', address: '1' },

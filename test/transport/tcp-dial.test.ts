@@ -7,7 +7,7 @@ import { encodeClientWelcome } from '../../src/transport/client-handshake.ts';
 import { encodeFrame } from '../../src/transport/frame.ts';
 import { tcpDial } from '../../src/transport/tcp-dial.ts';
 
-/** Lets clients in, and is never heard of again. */
+/** Starts a server that welcomes clients and then never sends anything. */
 async function openMute(id: string) {
   const server = createServer((socket) => {
     socket.once('data', () => {
@@ -21,7 +21,7 @@ async function openMute(id: string) {
   return { id, address: `127.0.0.1:${port}` };
 }
 
-it('a client that sends to one replica misses all that are gone', async () => {
+it('a client that sends to one replica detects the failure of all unresponsive replicas', async () => {
   const dial = tcpDial({ clock: nodeClock(), tls: null, handshakeTimeoutMs: 5000, keepAliveMs: 20 });
   const replicas = [await openMute('a'), await openMute('b')];
   const opened: ClientChannel[] = [];
@@ -37,5 +37,5 @@ it('a client that sends to one replica misses all that are gone', async () => {
   );
   await expect.poll(() => opened.length).toBe(2);
   opened[0]?.send(new Uint8Array([1]));
-  expect(await Promise.all(ended)).toEqual(Array(2).fill('no sign of life for 60 ms'));
+  expect(await Promise.all(ended)).toEqual(Array(2).fill('no keep-alive reply for 60 ms'));
 });

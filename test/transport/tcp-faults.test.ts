@@ -24,7 +24,7 @@ afterEach(() => world.close());
 const lifeFrame = encodeFrame(new Uint8Array(0));
 
 describe('a lost connection', () => {
-  it('is told, dialled again when the peer restarts, and told again', async () => {
+  it('emits `disconnected`, is redialled when the peer restarts, and emits `connected` again', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     a.know(b);
@@ -38,7 +38,7 @@ describe('a lost connection', () => {
     expect(a.events.filter(({ kind }) => kind === 'connected').length).toBe(2);
   });
 
-  it('that lasts is told once per reason, not at every attempt', async () => {
+  it('that stays down is reported once per reason, not on every attempt', async () => {
     const a = await world.open('a', { reconnect: { fromMs: 1, toMs: 2 } });
     const b = await world.open('b');
     await b.transport.close();
@@ -49,7 +49,7 @@ describe('a lost connection', () => {
     expect(a.events).toEqual([first]);
   });
 
-  it('is dialled again after waits that double, each drawn from its upper half', async () => {
+  it('is redialled with exponential backoff, jittered within the upper half of each delay', async () => {
     const waits: number[] = [];
     const real = nodeClock();
     const clock: Clock = {
@@ -70,7 +70,7 @@ describe('a lost connection', () => {
     }
   });
 
-  it('is dialled at once when the peer is heard, however long the wait was to be', async () => {
+  it('is redialled immediately when the peer connects to this side, however long the backoff', async () => {
     const a = await world.open('a', { reconnect: { fromMs: 60_000, toMs: 60_000 } });
     const b = await world.open('b');
     await b.transport.close();
@@ -81,7 +81,7 @@ describe('a lost connection', () => {
     await a.reach(again);
   });
 
-  it('drops what was queued for it', async () => {
+  it('drops its queued messages', async () => {
     const a = await world.open('a');
     const mute = await world.welcome('mute', (raw) => raw.socket.pause());
     a.know(mute);
@@ -94,8 +94,8 @@ describe('a lost connection', () => {
   });
 });
 
-describe('an observer', () => {
-  it('may drop the peer it hears of: nothing dials it any more', async () => {
+describe('an `observe` callback', () => {
+  it('can remove the peer that an event is about, which is then no longer dialled', async () => {
     let dialled = 0;
     const rude = await world.serve('rude', (raw) => {
       dialled += 1;
@@ -112,28 +112,28 @@ describe('an observer', () => {
       },
     });
     transport.setPeers([rude]);
-    await until(() => told > 0, 'the failure to be told');
+    await until(() => told > 0, 'the failure to be reported');
     await wait(30);
     expect({ told, dialled }).toEqual({ told: 1, dialled: 1 });
     await transport.close();
   });
 });
 
-describe('a peer whose address makes no sense', () => {
-  it('is told of, and harms nobody else', async () => {
+describe('a peer with an invalid address', () => {
+  it('is reported, and does not affect other peers', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     a.know({ id: 'lost', incarnation: null, address: 'somewhere' }, b);
     expect(await a.hears('disconnected')).toMatchObject({
       peer: 'lost',
-      reason: expect.stringContaining('"somewhere" is no address: expected host:port'),
+      reason: expect.stringContaining('"somewhere" is not an address: expected host:port'),
     });
     await a.reach(b);
   });
 });
 
 describe('a peer that never reads', () => {
-  it('fills its own queue and no more: the newest messages are dropped and counted', async () => {
+  it('fills only its own queue, after which the newest messages are dropped and counted', async () => {
     const queueBytesMax = 1 << 20;
     const a = await world.open('a', { queueBytesMax, keepAliveMs: 60_000 });
     const b = await world.open('b');
@@ -152,7 +152,7 @@ describe('a peer that never reads', () => {
     await a.reach(b);
   });
 
-  it('is given up after three signs of life asked for in vain', async () => {
+  it('is disconnected after three unanswered keep-alive pings', async () => {
     const a = await world.open('a', { keepAliveMs: 20 });
     const mute = await world.welcome('mute', (raw) => raw.socket.pause());
     a.know(mute);
@@ -161,18 +161,18 @@ describe('a peer that never reads', () => {
     expect(await a.hears('disconnected')).toEqual({
       kind: 'disconnected',
       peer: 'mute',
-      reason: 'no sign of life for 60 ms',
+      reason: 'no keep-alive reply for 60 ms',
     });
   });
 
-  it('and asks for signs of life without end does not pile up the answers', async () => {
+  it('is disconnected if it keeps pinging, so that replies do not pile up', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     b.know(a);
     const deaf = await world.dialAs('deaf', a);
     deaf.socket.pause();
     const many = Buffer.concat(Array.from({ length: 50_000 }, () => lifeFrame));
-    // The close of a paused socket does not show, so look at what is written to it.
+    // A paused socket does not see the close, so detect it by a failing write.
     let broken = false;
     deaf.socket.on('error', () => {
       broken = true;
@@ -186,7 +186,7 @@ describe('a peer that never reads', () => {
 });
 
 describe('a half-open peer', () => {
-  it('that takes everything and answers nothing is given up, and dialled again', async () => {
+  it('that accepts data but never replies is disconnected and redialled', async () => {
     let connections = 0;
     const a = await world.open('a', { keepAliveMs: 20 });
     const gone = await world.welcome('gone', () => {
@@ -197,10 +197,10 @@ describe('a half-open peer', () => {
       a.transport.send(envelope('a', 'gone'));
       return connections >= 2;
     }, 'a second connection');
-    expect(await a.hears('disconnected')).toMatchObject({ reason: 'no sign of life for 60 ms' });
+    expect(await a.hears('disconnected')).toMatchObject({ reason: 'no keep-alive reply for 60 ms' });
   });
 
-  it('is asked nothing while nothing is sent to it', async () => {
+  it('is not pinged while nothing is sent to it', async () => {
     const a = await world.open('a', { keepAliveMs: 5 });
     let raw: RawPeer | undefined;
     const idle = await world.welcome('idle', (accepted) => {
@@ -213,7 +213,7 @@ describe('a half-open peer', () => {
     expect(a.events.map(({ kind }) => kind)).toEqual(['connected']);
   });
 
-  it('is not what a live one is taken for', async () => {
+  it('is not suspected when the peer is alive and replies', async () => {
     const a = await world.open('a', { keepAliveMs: 10 });
     const b = await world.open('b');
     a.know(b);
@@ -226,7 +226,7 @@ describe('a half-open peer', () => {
     expect(a.events.map(({ kind }) => kind)).toEqual(['connected']);
   });
 
-  it('that dials anew replaces its older connection', async () => {
+  it('that dials again replaces its older connection', async () => {
     const a = await world.open('a');
     const older = await world.dialAs('b', a);
     const newer = await world.dialAs('b', a);
@@ -237,30 +237,31 @@ describe('a half-open peer', () => {
   });
 
   for (const [whose, run] of [
-    ['of another incarnation', { incarnation: OTHER_INCARNATION }],
-    ['of a copy of its directory, at a later boot', { boot: 2 }],
+    ['another incarnation', { incarnation: OTHER_INCARNATION }],
+    ['a later boot number (a copy of the data directory)', { boot: 2 }],
   ] as const) {
-    it(`under a member's id, but ${whose}, leaves the member its connection`, async () => {
+    it(`with a member's id but ${whose} does not displace the member's connection`, async () => {
       const a = await world.open('a');
       const member = await world.dialAs('b', a);
       const stray = await world.dialAs('b', a, run);
       const strayAnew = await world.dialAs('b', a, run);
       await stray.closes();
       member.message(envelope('b', 'a'));
-      await until(() => a.received.length === 1, 'a message of the member');
+      await until(() => a.received.length === 1, 'a message from the member');
       strayAnew.message(envelope('b', 'a'));
-      await until(() => a.received.length === 2, 'a message of the stray process');
+      await until(() => a.received.length === 2, 'a message from the stray process');
       expect([member.closed, strayAnew.closed]).toEqual([false, false]);
     });
   }
 });
 
 describe('a slow peer', () => {
-  it('is not given up while the queue moves, though its answers are late', async () => {
+  it('stays connected while the send queue drains, even without keep-alive replies', async () => {
     const bytes = 32 << 20;
     const a = await world.open('a', { keepAliveMs: 100, queueBytesMax: 2 * bytes });
     let raw: RawPeer | undefined;
-    // It never answers; and it reads about 16 MB/s, so that it needs far longer than the 300 ms of silence.
+    // The peer never replies and reads about 16 MB/s, so the transfer takes far longer than the 300 ms
+    // keep-alive timeout.
     const slow = await world.welcome('slow', (accepted) => {
       raw = accepted;
       accepted.socket.on('data', () => {
@@ -277,22 +278,30 @@ describe('a slow peer', () => {
   });
 });
 
-describe('a frame that breaks the format after the handshake', () => {
+describe('an invalid frame after the handshake', () => {
   const frame = encodeFrame(encodeEnvelope(envelope('b', 'a')));
   const flipped = Uint8Array.from(frame, (byte, at) => (at === 20 ? byte ^ 1 : byte));
   const cases: readonly [string, Uint8Array, RegExp][] = [
-    ['a wrong checksum', flipped, /the checksum does not match/],
-    ['a body that is no envelope', encodeFrame(Uint8Array.of(1, 2, 3)), /header: expected an array/],
+    ['with a wrong checksum', flipped, /the checksum does not match/],
+    ['with a body that is not an envelope', encodeFrame(Uint8Array.of(1, 2, 3)), /header: expected an array/],
     [
-      'an envelope in the name of another',
+      'with an envelope from a different sender',
       encodeFrame(encodeEnvelope(envelope('c', 'a'))),
       /from c on the connection of b/,
     ],
-    ['an envelope to another', encodeFrame(encodeEnvelope(envelope('b', 'c'))), /to c on a connection to a/],
-    ['a length beyond the limit', encodeFrame(new Uint8Array(5001)), /a frame of 5001 bytes; at most 5000/],
+    [
+      'with an envelope for a different receiver',
+      encodeFrame(encodeEnvelope(envelope('b', 'c'))),
+      /for c on a connection to a/,
+    ],
+    [
+      'with a length over the limit',
+      encodeFrame(new Uint8Array(5001)),
+      /frame of 5001 bytes exceeds the limit of 5000/,
+    ],
   ];
   for (const [what, bytes, reason] of cases) {
-    it(`${what} ends the connection, and only that`, async () => {
+    it(`${what} closes only that connection`, async () => {
       const a = await world.open('a', { frameBytesMax: 5000 });
       const bad = await world.dialAs('b', a);
       bad.message(envelope('b', 'a'));
@@ -301,7 +310,7 @@ describe('a frame that breaks the format after the handshake', () => {
       await bad.closes();
       expect(await a.hears('bad-frame')).toMatchObject({ peer: 'b', reason: expect.stringMatching(reason) });
       expect(a.transport.stats().badFrames).toBe(1);
-      // What came before it was delivered, and nothing after it.
+      // The message before the invalid frame was delivered, and the one after it was not.
       expect(a.received.length).toBe(1);
       const good = await world.dialAs('b', a);
       good.message(envelope('b', 'a'));
@@ -309,19 +318,19 @@ describe('a frame that breaks the format after the handshake', () => {
     });
   }
 
-  it('from the side that was dialled ends the connection too', async () => {
+  it('from the accepting side also closes the connection', async () => {
     const a = await world.open('a');
     const odd = await world.welcome('odd', (raw) => raw.frame(Uint8Array.of(1)));
     a.know(odd);
     expect(await a.hears('bad-frame')).toMatchObject({
       peer: 'odd',
-      reason: expect.stringContaining('signs of life'),
+      reason: expect.stringContaining('expected a keep-alive frame'),
     });
   });
 });
 
-describe('a message of our own', () => {
-  it('larger than a frame may be is not sent, and said so; one that just fits is', async () => {
+describe('an outgoing message', () => {
+  it('is dropped and reported if it exceeds frameBytesMax, and sent if it fits exactly', async () => {
     const a = await world.open('a', { frameBytesMax: 5000 });
     const b = await world.open('b', { frameBytesMax: 5000 });
     a.know(b);
@@ -331,21 +340,21 @@ describe('a message of our own', () => {
     a.transport.send(envelope('a', 'b', append(5001 - overhead)));
     expect(await a.hears('bad-frame')).toMatchObject({
       peer: 'b',
-      reason: 'not sent: malformed frame: 5001 bytes, and frameBytesMax is 5000'.replace(
+      reason: 'not sent: malformed frame: message of 5001 bytes exceeds frameBytesMax (5000)'.replace(
         'malformed frame: ',
         '',
       ),
     });
     await until(
       () => b.received.some(({ message }) => message.kind === 'AppendEntries'),
-      'the one that fits',
+      'the message that fits',
     );
     await a.reach(b);
     expect(b.received.filter(({ message }) => message.kind === 'AppendEntries').length).toBe(1);
     expect(b.events).toEqual([]);
   });
 
-  it('larger than the queue may hold leaves when the queue is empty', async () => {
+  it('larger than queueBytesMax is sent if the queue is empty', async () => {
     const a = await world.open('a', { queueBytesMax: 1000 });
     const b = await world.open('b');
     a.know(b);
@@ -354,12 +363,15 @@ describe('a message of our own', () => {
     a.transport.send(envelope('a', 'b', append(1 << 20)));
     a.transport.send(envelope('a', 'b', append(1 << 20)));
     expect(a.transport.stats().droppedQueueFull).toBe(1);
-    await until(() => b.received.some(({ message }) => message.kind === 'AppendEntries'), 'the large one');
+    await until(
+      () => b.received.some(({ message }) => message.kind === 'AppendEntries'),
+      'the large message',
+    );
   });
 });
 
-describe('messages of one turn', () => {
-  it('leave together', async () => {
+describe('messages sent in one event-loop turn', () => {
+  it('arrive in a single TCP chunk', async () => {
     const a = await world.open('a');
     let raw: RawPeer | undefined;
     const counting = await world.welcome('counting', (accepted) => {

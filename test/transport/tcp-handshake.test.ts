@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => world.close());
 
-describe('a handshake is refused, and both sides hear why,', () => {
+describe('a handshake is refused, and the reason is reported,', () => {
   it('between two clusters', async () => {
     const a = await world.open('a', {}, one);
     const b = await world.open('b', {}, two);
@@ -32,7 +32,7 @@ describe('a handshake is refused, and both sides hear why,', () => {
     expect(a.events.some(({ kind }) => kind === 'connected')).toBe(false);
   });
 
-  it('when another replica lives at the address', async () => {
+  it('when a different replica listens at the address', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     a.know({ id: 'c', incarnation: null, address: b.address });
@@ -44,7 +44,7 @@ describe('a handshake is refused, and both sides hear why,', () => {
     });
   });
 
-  it('when two replicas are one pair', async () => {
+  it('when both replicas have the same id and incarnation', async () => {
     const b = await world.open('b');
     const twin = await world.dialAs('b', b);
     expect(judgeAnswer(twin.bodies[0] ?? new Uint8Array(0), 'b', identityOf('b'))).toMatchObject({
@@ -54,7 +54,7 @@ describe('a handshake is refused, and both sides hear why,', () => {
     expect(await b.hears('refused')).toMatchObject({ peer: 'b', reason: 'other-receiver' });
   });
 
-  it('by a replica that speaks a later version', async () => {
+  it('when the accepting replica uses a later protocol version', async () => {
     const a = await world.open('a');
     const later = await world.serve('later', (raw) => {
       raw.onBody = () => raw.frame(packr.pack(['kontiki', 3, 'whatever', ['version', 3, 'says']]));
@@ -63,7 +63,7 @@ describe('a handshake is refused, and both sides hear why,', () => {
     expect(await a.hears('refused')).toMatchObject({ peer: 'later', reason: 'other-version' });
   });
 
-  it('of a replica that speaks a later version', async () => {
+  it('when the dialling replica uses a later protocol version', async () => {
     const a = await world.open('a');
     const later = await world.dial(a);
     later.frame(packr.pack(['kontiki', 3, { from: 'later' }]));
@@ -80,8 +80,8 @@ describe('a handshake is refused, and both sides hear why,', () => {
   });
 });
 
-describe('a member of another cluster that tries again and again', () => {
-  it('is told of once, on both sides', async () => {
+describe('a member of another cluster that keeps reconnecting', () => {
+  it('is reported once on each side', async () => {
     const a = await world.open('a', {}, one);
     const b = await world.open('b', {}, two);
     a.know(b);
@@ -91,8 +91,8 @@ describe('a member of another cluster that tries again and again', () => {
   });
 });
 
-describe('a stranger', () => {
-  it('that speaks HTTP is not Kontiki, and is cut off at once', async () => {
+describe('an unknown remote process', () => {
+  it('that sends an HTTP request is refused as not-kontiki and disconnected immediately', async () => {
     const a = await world.open('a');
     const browser = await world.dial(a);
     browser.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
@@ -104,7 +104,7 @@ describe('a stranger', () => {
     });
   });
 
-  it('that answers a hello with HTTP is not Kontiki', async () => {
+  it('that responds to a hello with HTTP is refused as not-kontiki', async () => {
     const a = await world.open('a');
     const web = await world.serve('web', (raw) => raw.write('HTTP/1.1 400 Bad Request\r\n\r\n'));
     a.know(web);
@@ -115,7 +115,7 @@ describe('a stranger', () => {
     });
   });
 
-  it('that frames something else is not Kontiki', async () => {
+  it('that sends a valid frame of another protocol is refused as not-kontiki', async () => {
     const a = await world.open('a');
     const other = await world.dial(a);
     other.frame(packr.pack(['postgres', 1]));
@@ -123,7 +123,7 @@ describe('a stranger', () => {
     expect(await a.hears('refused')).toMatchObject({ peer: null, reason: 'not-kontiki' });
   });
 
-  it('that says nothing is dropped when its time is up', async () => {
+  it('that sends nothing is disconnected after the handshake timeout', async () => {
     const a = await world.open('a', { handshakeTimeoutMs: 30 });
     const silent = await world.dial(a);
     await silent.closes();
@@ -134,18 +134,18 @@ describe('a stranger', () => {
     });
   });
 
-  it('that never answers a hello is given up when its time is up', async () => {
+  it('that never responds to a hello is abandoned after the handshake timeout', async () => {
     const a = await world.open('a', { handshakeTimeoutMs: 30 });
     const silent = await world.serve('silent', () => {});
     a.know(silent);
     expect(await a.hears('refused')).toMatchObject({
       peer: 'silent',
       reason: 'timeout',
-      message: 'no answer to the handshake within 30 ms',
+      message: 'no response to the handshake within 30 ms',
     });
   });
 
-  it('that only connects and leaves is nothing to tell of', async () => {
+  it('that only connects and disconnects causes no event', async () => {
     const a = await world.open('a');
     const probe = await world.dial(a);
     probe.socket.end();
@@ -156,7 +156,7 @@ describe('a stranger', () => {
     expect(a.events).toEqual([]);
   });
 
-  it('cannot send a body longer than a handshake needs', async () => {
+  it('cannot send a frame larger than the handshake size limit', async () => {
     const a = await world.open('a');
     const greedy = await world.dial(a);
     greedy.write(encodeFrame(new Uint8Array(1025)).subarray(0, 8));
@@ -165,8 +165,8 @@ describe('a stranger', () => {
   });
 });
 
-describe('the identity told in handshakes', () => {
-  it('is the one last set', async () => {
+describe('setIdentity()', () => {
+  it('changes the identity sent in later handshakes', async () => {
     const a = await world.open('a');
     const b = await world.open('b', {}, two);
     a.transport.setIdentity(identityOf('a', one));
@@ -174,7 +174,7 @@ describe('the identity told in handshakes', () => {
     expect(await b.hears('refused')).toMatchObject({ peer: 'a', reason: 'other-cluster' });
   });
 
-  it('leaves open connections alone when it is set', async () => {
+  it('does not affect open connections', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     a.know(b);
@@ -186,8 +186,8 @@ describe('the identity told in handshakes', () => {
   });
 });
 
-describe('slow strangers', () => {
-  it('do not keep a peer out, and are bounded in number', async () => {
+describe('connections with unfinished handshakes', () => {
+  it('are limited in number, and do not keep a real peer from connecting', async () => {
     const a = await world.open('a', { handshakeTimeoutMs: 60_000 });
     const hello = encodeFrame(encodeHello({ sender: identityOf('slow'), receiver: 'a', lane: 'data' }));
     const slow: RawPeer[] = [];
@@ -202,10 +202,10 @@ describe('slow strangers', () => {
     await until(() => slow.filter(({ closed }) => closed).length >= 200 - 64, 'the oldest to be dropped');
     expect(slow.filter(({ closed }) => !closed).length).toBeGreaterThan(0);
     const refused = await a.hears('refused');
-    expect(refused).toMatchObject({ reason: 'overloaded', message: '64 handshakes are under way' });
-    // Byte by byte is not wrong in itself: one that is let finish is welcome.
+    expect(refused).toMatchObject({ reason: 'overloaded', message: '64 handshakes are already in progress' });
+    // A slow handshake is not an error in itself. A connection that was not evicted can still finish.
     const last = slow.at(-1);
     last?.write(hello.subarray(1 + (199 % (hello.length - 1))));
-    await until(() => (last?.bodies.length ?? 0) > 0, 'the welcome of the last one');
+    await until(() => (last?.bodies.length ?? 0) > 0, 'the welcome on the last connection');
   });
 });

@@ -13,7 +13,7 @@ const NOTHING = new Uint8Array(0);
 const vote = envelope('a', 'b', { kind: 'VoteResponse', term: 1, granted: true });
 
 describe('urgent messages', () => {
-  it('do not wait behind megabytes that the peer does not take', async () => {
+  it('do not wait behind megabytes of data that the peer is not reading', async () => {
     const a = await world.open('a');
     const connections: RawPeer[] = [];
     const b = await world.welcome('b', (raw) => {
@@ -38,7 +38,7 @@ describe('urgent messages', () => {
     expect(a.transport.stats().queuedBytes).toBeGreaterThan(2 ** 20);
   });
 
-  it('go where the data goes when the peer knows of one connection only', async () => {
+  it('use the data connection when the peer does not support lanes', async () => {
     const a = await world.open('a');
     const connections: RawPeer[] = [];
     a.know(await world.welcome('b', (raw) => connections.push(raw)));
@@ -49,7 +49,7 @@ describe('urgent messages', () => {
     expect(connections.length).toBe(1);
   });
 
-  it('find their connection again when it is lost, and use the other one until then', async () => {
+  it('use the data connection while a lost urgent connection is reopened', async () => {
     const a = await world.open('a');
     const connections: RawPeer[] = [];
     const b = await world.welcome('b', (raw) => {
@@ -62,13 +62,13 @@ describe('urgent messages', () => {
     await until(() => {
       a.transport.send(vote);
       return (connections[0]?.bodies.length ?? 0) > 1;
-    }, 'a vote on the connection for data');
+    }, 'a vote on the data connection');
     await until(() => connections.length === 3, 'a new connection');
     expect(decodeHello(connections[2]?.bodies[0] ?? NOTHING)).toMatchObject({ lane: 'urgent' });
     expect(a.events).toEqual([{ kind: 'connected', peer: 'b' }]);
   });
 
-  it('are taken on a connection of their own, which goes with the other one', async () => {
+  it('use a separate connection that closes with the data connection and emits no events at the receiver', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     a.know(b);
@@ -83,7 +83,7 @@ describe('urgent messages', () => {
   });
 });
 
-describe('proposals that are handed on', () => {
+describe('forwarded proposals', () => {
   const request = envelope('a', 'b', {
     kind: 'ProposeRequest',
     requestId: { boot: 1, sequence: 1 },
@@ -92,12 +92,12 @@ describe('proposals that are handed on', () => {
   });
   const word = envelope('a', 'b', { kind: 'HostWord', sequence: 1, body: Uint8Array.of(1) });
 
-  it('go only where the other side has said that it takes them, however late its word came', async () => {
+  it('are sent only after the peer advertises support, even if it does so late', async () => {
     const a = await world.open('a', { keepAliveMs: 20 });
     let data: RawPeer | undefined;
     const b = await world.welcome('b', (raw) => {
       data = raw;
-      // Each question is answered, and no more is said.
+      // The peer replies to each ping, and advertises no features.
       raw.onBody = (body) => {
         if (body.length === 0) raw.frame(NOTHING);
       };
@@ -109,7 +109,7 @@ describe('proposals that are handed on', () => {
     a.transport.send(vote);
     await until(() => heard() === 2, 'the hello and the vote');
     expect(a.transport.stats().droppedDisconnected).toBe(1);
-    await until(() => data?.bodies.some((body) => body.length === 0) === true, 'a question');
+    await until(() => data?.bodies.some((body) => body.length === 0) === true, 'a keep-alive ping');
     a.transport.send(request);
     expect(a.transport.stats().droppedDisconnected).toBe(2);
     for (let sign = 0; sign < 2; sign += 1) data?.frame(NOTHING);
@@ -119,19 +119,22 @@ describe('proposals that are handed on', () => {
     }, 'the request');
     expect(decodeEnvelope(data?.bodies.findLast((body) => body.length > 0) ?? NOTHING)).toEqual(request);
 
-    // Who says that much and no more knows nothing of words between hosts.
+    // Two unsolicited keep-alive frames advertise forwarding, but not host heartbeats.
     const { droppedDisconnected } = a.transport.stats();
     a.transport.send(word);
     expect(a.transport.stats().droppedDisconnected).toBe(droppedDisconnected + 1);
   });
 
-  it.each([request, word])('and words between hosts, go between two of this release: %#', async (message) => {
-    const [a, b] = [await world.open('a'), await world.open('b')];
-    a.know(b);
-    await until(() => {
-      a.transport.send(message);
-      return b.received.length > 0;
-    }, 'the message');
-    expect(b.received[0]).toEqual(message);
-  });
+  it.each([request, word])(
+    'and host heartbeats are delivered between two endpoints of this release: %#',
+    async (message) => {
+      const [a, b] = [await world.open('a'), await world.open('b')];
+      a.know(b);
+      await until(() => {
+        a.transport.send(message);
+        return b.received.length > 0;
+      }, 'the message');
+      expect(b.received[0]).toEqual(message);
+    },
+  );
 });

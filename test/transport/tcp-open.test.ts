@@ -17,7 +17,7 @@ async function failureOf(options: Partial<TcpTransportOptions>): Promise<Transpo
     if (error instanceof TransportFailed) return error;
     throw error;
   }
-  throw new Error('it opened');
+  throw new Error('expected open() to fail');
 }
 
 describe('opening fails with advice when', () => {
@@ -26,7 +26,7 @@ describe('opening fails with advice when', () => {
     const failure = await failureOf({ listen: a.address });
     expect(failure.code).toBe('KONTIKI_TRANSPORT_FAILED');
     expect(failure.message).toBe(
-      `cannot listen on ${a.address}: port ${a.address.split(':')[1]} is in use: stop whatever listens there, or choose another port`,
+      `cannot listen on ${a.address}: port ${a.address.split(':')[1]} is in use: stop the process that listens on it, or choose another port`,
     );
     expect(failure.cause).toMatchObject({ code: 'EADDRINUSE' });
   });
@@ -38,14 +38,14 @@ describe('opening fails with advice when', () => {
     );
   });
 
-  it('the address is not of this machine', async () => {
+  it('the address does not belong to this machine', async () => {
     const failure = await failureOf({ listen: '192.0.2.1:7001' });
     expect(failure.message).toMatch(/no network interface of this machine has the address 192.0.2.1/);
   });
 });
 
-describe('the options', () => {
-  it('are refused with every mistake at once', () => {
+describe('tcpTransport() options', () => {
+  it('are refused with an error that lists every problem', () => {
     const options: TcpTransportOptions = {
       listen: '7001',
       advertise: 'here',
@@ -74,7 +74,7 @@ describe('the options', () => {
     ]);
   });
 
-  it('are taken at both ends of their ranges', () => {
+  it('are accepted at both ends of their ranges', () => {
     for (const value of [1, 2 ** 31 - 1]) {
       expect(() =>
         tcpTransport({ listen: '[::1]:0', frameBytesMax: value, queueBytesMax: value }),
@@ -83,8 +83,8 @@ describe('the options', () => {
   });
 });
 
-describe('the address', () => {
-  it('has the port the system chose', async () => {
+describe("an endpoint's address", () => {
+  it('has the port that the operating system chose', async () => {
     const a = await world.open('a');
     expect(a.address).toMatch(/^127\.0\.0\.1:[1-9][0-9]*$/);
   });
@@ -97,8 +97,8 @@ describe('the address', () => {
   });
 });
 
-describe('closing', () => {
-  it('while it opens rejects the open and leaves the port free', async () => {
+describe('closing an endpoint', () => {
+  it('while it is opening rejects open() and frees the port', async () => {
     const first = await world.open('first');
     const { address } = first;
     await first.transport.close();
@@ -110,7 +110,7 @@ describe('closing', () => {
     expect(again.address).toBe(address);
   });
 
-  it('while it dials leaves nothing behind that dials on', async () => {
+  it('while it is dialling stops all further connection attempts', async () => {
     const a = await world.open('a');
     const nobody = await world.open('nobody');
     await nobody.transport.close();

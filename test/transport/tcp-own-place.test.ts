@@ -15,13 +15,13 @@ async function endpoint(id: string): Promise<TcpTransport> {
 
 const portOf = ({ address }: TcpTransport): string => address.split(':')[1] ?? '';
 
-it('an endpoint finds itself under every name of its place', async () => {
+it('foundBy() recognizes the endpoint by both its IP address and its host name', async () => {
   const one = await endpoint('one');
   expect(await one.foundBy?.(one.address)).toBe('this-machine');
   expect(await one.foundBy?.(`localhost:${portOf(one)}`)).toBe('this-machine');
 });
 
-it('it does not where nobody is, or somebody else, or a copy of it, nor at an address that is no place', async () => {
+it('foundBy() returns "nobody" for an unused port, another replica, a copy of the endpoint, a wildcard or an invalid address', async () => {
   const [one, other, copy] = [
     await endpoint('one'),
     await endpoint('two'),
@@ -42,7 +42,7 @@ it('it does not where nobody is, or somebody else, or a copy of it, nor at an ad
   }
 });
 
-it('a closed endpoint is found by nobody', async () => {
+it('foundBy() returns "nobody" once the endpoint is closed', async () => {
   const one = await endpoint('one');
   const asked = one.foundBy?.(one.address);
   await one.close();

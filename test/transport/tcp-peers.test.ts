@@ -9,15 +9,15 @@ beforeEach(() => {
 });
 afterEach(() => world.close());
 
-/** A peer, and the connections that it welcomed. */
+/** Starts a fake peer that records the connections that it accepts. */
 async function counted(id: string): Promise<{ readonly peer: Peer; readonly connections: RawPeer[] }> {
   const connections: RawPeer[] = [];
   const peer = await world.welcome(id, (raw) => connections.push(raw));
   return { peer, connections };
 }
 
-describe('the links of an endpoint', () => {
-  it('are one for all entries of one id at one address, until the last of them goes', async () => {
+describe('the outbound links of an endpoint', () => {
+  it('are shared by peers with the same id and address, until the last of them is removed', async () => {
     const a = await world.open('a');
     const { peer, connections } = await counted('b');
     const emptied = { ...peer, incarnation: OTHER_INCARNATION };
@@ -28,13 +28,16 @@ describe('the links of an endpoint', () => {
     await until(() => (connections[0]?.bodies.length ?? 0) >= 3, 'the hello and two messages');
     a.know(emptied);
     a.transport.send({ ...envelope('a', 'b'), to: emptied });
-    await until(() => (connections[0]?.bodies.length ?? 0) >= 4, 'a message after the other entry went');
+    await until(
+      () => (connections[0]?.bodies.length ?? 0) >= 4,
+      'a message after the other peer was removed',
+    );
     expect(connections.length).toBe(1);
     a.know();
     await connections[0]?.closes();
   });
 
-  it('stay as they are when the same peers are told, in whatever order', async () => {
+  it('stay open when setPeers() is given the same peers in any order', async () => {
     const a = await world.open('a');
     const b = await counted('b');
     const c = await counted('c');
@@ -52,7 +55,7 @@ describe('the links of an endpoint', () => {
     expect(a.events.map(({ kind }) => kind)).toEqual(['connected', 'connected']);
   });
 
-  it('are dialled anew when the address changes, and no other with them', async () => {
+  it('are redialled only for the peer whose address changed', async () => {
     const a = await world.open('a');
     const b = await counted('b');
     const moved = await counted('b');
@@ -67,8 +70,8 @@ describe('the links of an endpoint', () => {
   });
 });
 
-describe('an endpoint among its own peers', () => {
-  it('dials neither itself nor what it was before it was emptied, and dials its double elsewhere', async () => {
+describe('an endpoint that is listed among its own peers', () => {
+  it('dials another incarnation of its id only if that is at a different address', async () => {
     const a = await world.open('a');
     const double = await counted('a');
     a.know(
@@ -80,14 +83,14 @@ describe('an endpoint among its own peers', () => {
     expect(a.events).toEqual([]);
     a.know(a, { ...double.peer, incarnation: OTHER_INCARNATION });
     expect(await a.hears('connected')).toEqual({ kind: 'connected', peer: 'a' });
-    // It becomes that double: then the entry means itself.
+    // After the endpoint takes on that incarnation, the peer entry refers to the endpoint itself.
     a.transport.setIdentity(identityOf('a', null, OTHER_INCARNATION));
     await double.connections[0]?.closes();
   });
 });
 
-describe('an observer', () => {
-  it('that sets other peers while these are being set has the last word', async () => {
+describe('an `observe` callback', () => {
+  it('that calls setPeers() during another setPeers() call takes precedence', async () => {
     const transport = tcpTransport({ listen: '127.0.0.1:0', reconnect: { fromMs: 1, toMs: 1 } });
     const told: string[] = [];
     await transport.open({

@@ -16,7 +16,7 @@ beforeEach(() => {
 afterEach(() => world.close());
 
 describe('encrypted links', () => {
-  it('carry messages both ways, and nothing that can be read on the way', async () => {
+  it('carry messages both ways, with no plaintext on the wire', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const n2 = await world.open('n2', { tls: certificateOf('n2') });
     const passed: Buffer[] = [];
@@ -39,7 +39,7 @@ describe('encrypted links', () => {
     tap.close();
   });
 
-  it('are refused to whom another authority vouches for, and neither side learns a message', async () => {
+  it('are refused for a certificate from another authority, and no message is delivered', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const stranger = await world.open('n2', { tls: certificateOf('stranger') });
     n1.know(stranger);
@@ -49,7 +49,7 @@ describe('encrypted links', () => {
     expect([n1.received, stranger.received]).toEqual([[], []]);
   });
 
-  it('are refused to one member that calls itself another', async () => {
+  it('are refused for a member that claims the id of another', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const liar = await world.open('n3', { tls: certificateOf('n2') });
     n1.know(liar);
@@ -58,18 +58,18 @@ describe('encrypted links', () => {
     expect(refused).toMatchObject({ peer: 'n3', reason: 'not-trusted' });
     expect(refused.message).toBe('the certificate there is not that of n3: it has DNS:n2');
     const isTold = () => liar.events.some((event) => event.kind === 'refused' && event.peer === 'n1');
-    await until(isTold, 'the liar to hear why');
+    await until(isTold, 'the impostor to receive the refusal');
     expect((await n1.hears('disconnected')).reason).toMatch(/the certificate there is not that of n3/);
   });
 
   it.each([
     [
-      'has another authority',
+      'is from another authority',
       'stranger',
       /trusted: no authority that this side trusts has signed it \(UNABLE_/,
     ],
     ['has expired', 'expired', /trusted: it has expired \(CERT_HAS_EXPIRED\)/],
-  ] as const)('are refused to whose certificate %s, and both sides hear why', async (_, name, why) => {
+  ] as const)('are refused for a certificate that %s, and both sides report why', async (_, name, why) => {
     const { ca, ...own } = certificateOf('n1');
     const expired = certificateOf('expired').cert as Buffer;
     const n1 = await world.open('n1', { tls: { ...own, ca: [ca as Buffer, expired] } });
@@ -90,17 +90,17 @@ describe('encrypted links', () => {
     ['throws', () => JSON.parse('{'), /that of n2: tls\.isOf threw SyntaxError/],
     ['rejects', () => Promise.reject(new Error('no')), /that of n2: tls\.isOf gave a promise/],
     [
-      'gives one of another realm',
+      'returns a promise from another realm',
       runInNewContext('async () => false'),
       /that of n2: tls\.isOf gave a promise/,
     ],
     [
-      'gives an error, as `checkServerIdentity` does',
+      'returns an Error, as `checkServerIdentity` does',
       () => new Error('no'),
       /that of n2: tls\.isOf gave Error: no/,
     ],
-    ['gives a promise', async () => true, /that of n2: tls\.isOf gave a promise/],
-  ])('are refused by an `isOf` that %s, and the process goes on', async (_, isOf, why) => {
+    ['returns a promise', async () => true, /that of n2: tls\.isOf gave a promise/],
+  ])('are refused, without a crash, if `isOf` %s', async (_, isOf, why) => {
     const n1 = await world.open('n1', { tls: { ...certificateOf('n1'), isOf: isOf as () => boolean } });
     const n2 = await world.open('n2', { tls: certificateOf('n2') });
     n2.know(n1);
@@ -108,7 +108,7 @@ describe('encrypted links', () => {
     expect((await n2.hears('refused')).message).toMatch(why);
   });
 
-  it('are refused to whoever shows no certificate', async () => {
+  it('are refused for a peer without a certificate', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const { ca } = certificateOf('n1');
     const port = Number(n1.address.split(':')[1]);
@@ -118,7 +118,7 @@ describe('encrypted links', () => {
     socket.destroy();
   });
 
-  it('are told of to who speaks plainly, on both sides', async () => {
+  it('refuse a plaintext peer, and both sides report why', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const plain = await world.open('n2');
     plain.know(n1);
@@ -126,11 +126,11 @@ describe('encrypted links', () => {
     expect((await n1.hears('refused')).message).toMatch(/^only encrypted connections are taken/);
     const raw = await world.dial(n1);
     raw.frame(encodeHello({ sender: identityOf('n2'), receiver: 'n1', lane: 'data' }));
-    await until(() => raw.closed, 'the end of a plain connection');
+    await until(() => raw.closed, 'the plaintext connection to close');
     expect(n1.received).toEqual([]);
   });
 
-  it('take new certificates without a restart', async () => {
+  it('use new certificates without a restart', async () => {
     let shown: TlsOptions = certificateOf('stranger');
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const n2 = await world.open('n2', { tls: () => shown });
@@ -143,10 +143,10 @@ describe('encrypted links', () => {
   });
 
   it.each([
-    ['are half written', (): TlsOptions => ({ ...certificateOf('n2-renewed'), key: 'half a key' })],
-    ['belong to another key', (): TlsOptions => ({ ...certificateOf('n2'), key: certificateOf('n1').key })],
+    ['are partly written', (): TlsOptions => ({ ...certificateOf('n2-renewed'), key: 'half a key' })],
+    ['do not match their key', (): TlsOptions => ({ ...certificateOf('n2'), key: certificateOf('n1').key })],
     ['cannot be read', (): TlsOptions => JSON.parse('{')],
-  ])('go on with the certificates before while new ones %s, and tell why', async (_, unusable) => {
+  ])('keep the previous certificates while the new ones %s, and report why', async (_, unusable) => {
     let read = (): TlsOptions => certificateOf('n2');
     const n2 = await world.open('n2', { tls: () => read() });
     read = unusable;
@@ -156,7 +156,7 @@ describe('encrypted links', () => {
     await n1.reach(n2);
     await n2.reach(n1);
     expect((await n2.hears('refused')).message).toMatch(
-      /^the certificates before are used on, for the new ones: tls/,
+      /^keeping the previous certificates, because the new ones are invalid: tls/,
     );
   });
 
@@ -164,21 +164,24 @@ describe('encrypted links', () => {
     ['none', 'dialled'],
     ['dialled', 'accepted'],
     ['accepted', 'refused'],
-  ] as const)('are reached step by step: %s beside %s', async (before, after) => {
-    const at = (plain: 'none' | TlsOptions['plain'], name: 'n1' | 'n2') =>
-      plain === 'none' ? {} : { tls: { ...certificateOf(name), plain } };
-    const n1 = await world.open('n1', at(before, 'n1'));
-    const n2 = await world.open('n2', at(after, 'n2'));
-    n1.know(n2);
-    n2.know(n1);
-    await n1.reach(n2);
-    await n2.reach(n1);
-  });
+  ] as const)(
+    'can be rolled out in steps: a node with plain=%s connects to one with plain=%s',
+    async (before, after) => {
+      const at = (plain: 'none' | TlsOptions['plain'], name: 'n1' | 'n2') =>
+        plain === 'none' ? {} : { tls: { ...certificateOf(name), plain } };
+      const n1 = await world.open('n1', at(before, 'n1'));
+      const n2 = await world.open('n2', at(after, 'n2'));
+      n1.know(n2);
+      n2.know(n1);
+      await n1.reach(n2);
+      await n2.reach(n1);
+    },
+  );
 
-  it('need options that make sense, which is told before anything is opened', () => {
+  it('have their options validated before the endpoint is opened', () => {
     const { ca, key, cert } = certificateOf('n1');
     const open = (tls: object) => () => tcpTransport({ listen: '127.0.0.1:0', tls: tls as TlsOptions });
-    expect(open({ key, cert })).toThrow(/tls.ca: expected the certificate of whoever signs/);
+    expect(open({ key, cert })).toThrow(/tls.ca: expected the certificate of the authority that signs/);
     expect(open({ ca, key, cert, plain: 'maybe' })).toThrow(
       /tls.plain: expected refused, accepted or dialled/,
     );

@@ -46,7 +46,7 @@ export const envelope = (
   message,
 });
 
-/** An append whose one command has so many bytes. */
+/** Returns an AppendEntries with one command of `bytes` bytes. */
 export const append = (bytes: number, index = 1): Message => ({
   kind: 'AppendEntries',
   term: 1,
@@ -56,7 +56,7 @@ export const append = (bytes: number, index = 1): Message => ({
   leaderCommit: 0,
 });
 
-/** Endpoints, and sockets that are none, of one test. */
+/** The endpoints and raw sockets of one test. */
 export class TcpWorld {
   readonly #closers: (() => unknown)[] = [];
   readonly #dialled = new Set<RawPeer>();
@@ -77,12 +77,12 @@ export class TcpWorld {
     return replica;
   }
 
-  /** Lets go of the dialled connections that are closed. */
+  /** Drops the references to dialled connections that have closed. */
   forgetClosed(): void {
     for (const raw of this.#dialled) if (raw.closed) this.#dialled.delete(raw);
   }
 
-  /** A connection that says only what it is told to. */
+  /** Opens a raw connection that sends only what the test writes to it. */
   async dial(to: Peer): Promise<RawPeer> {
     const socket = connect(portOf(to.address), '127.0.0.1');
     const raw = new RawPeer(socket);
@@ -94,7 +94,7 @@ export class TcpWorld {
     return raw;
   }
 
-  /** A connection that has finished its handshake as `id`. */
+  /** Opens a raw connection and performs the handshake as `id`. */
   async dialAs(
     id: string,
     to: Peer,
@@ -102,11 +102,11 @@ export class TcpWorld {
   ): Promise<RawPeer> {
     const raw = await this.dial(to);
     raw.frame(encodeHello({ sender: { ...identityOf(id), ...run }, receiver: to.id, lane: 'data' }));
-    await until(() => raw.bodies.length > 0, 'the answer to the hello');
+    await until(() => raw.bodies.length > 0, 'the response to the hello');
     return raw;
   }
 
-  /** A server that does with each connection what it is told to. */
+  /** Starts a raw server that passes each connection to `accept`. */
   async serve(id: string, accept: (raw: RawPeer) => void): Promise<Peer> {
     const sockets = new Set<Socket>();
     const server: Server = createServer((socket) => {
@@ -123,7 +123,7 @@ export class TcpWorld {
     return { id, incarnation: null, address: `127.0.0.1:${port}` };
   }
 
-  /** A server that welcomes whoever comes, and then does what it is told to. */
+  /** Starts a raw server that responds to every hello with a welcome, and passes the connection to `then`. */
   async welcome(id: string, then: (raw: RawPeer) => void): Promise<Peer> {
     return this.serve(id, (raw) => {
       raw.onBody = (body) => {
@@ -161,7 +161,7 @@ export class TcpReplica implements Peer {
     this.transport.setPeers(peers.map(({ id, incarnation, address }) => ({ id, incarnation, address })));
   }
 
-  /** Sends until the other has received one of this side's messages more. */
+  /** Sends messages until `other` has received at least one more from this replica. */
   async reach(other: TcpReplica): Promise<void> {
     const mine = (): number => other.received.filter(({ from }) => from.id === this.id).length;
     const before = mine();

@@ -13,7 +13,7 @@ export const envelope = (message: Message, rest: Partial<Envelope> = {}): Envelo
 
 export const query: Message = { kind: 'BootstrapQuery', members: [] };
 
-/** Why the action refuses what it was given; `accepted` when it does not. */
+/** Returns the reason of the MalformedFrame that `action` throws, or `accepted` if it does not throw. */
 export function reasonOf(action: () => unknown): string {
   try {
     action();
@@ -26,7 +26,7 @@ export function reasonOf(action: () => unknown): string {
 
 export const packr = new Packr({ useRecords: false });
 const header = [2, 'g', null, 'n1', '00000000000000aa', 3, 'n2', null];
-/** An envelope's header, with these as the values of its message. */
+/** Encodes an envelope header with `fields` as the values of its message. */
 export const packed = (...fields: unknown[]): Uint8Array => packr.pack([...header, ...fields]);
 export const withPayloads = (bytes: Uint8Array, ...payloads: number[]) =>
   Uint8Array.from([...bytes, ...payloads]);

@@ -21,7 +21,7 @@ const heard = (...fields: unknown[]): string => reasonOf(() => decodeEnvelope(pa
 const flat = (members: readonly BootstrapMember[]): string[] =>
   members.flatMap(({ id, address }) => [id, address]);
 
-describe('what is said before membership is bounded, by the writer and the reader alike:', () => {
+describe('the encoder and the decoder enforce the same limits on bootstrap and join messages:', () => {
   const x = 'x'.repeat(256);
   const ue = 'ü'.repeat(256);
   const most = x.slice(1);
@@ -55,36 +55,52 @@ describe('what is said before membership is bounded, by the writer and the reade
   });
   const table: readonly Case[] = [
     ['an address of 255 characters', address(most), /^accepted$/],
-    ['an address of 256', address(x), /is not 1 to 255|expected a string, found byte 0xda/],
+    ['an address of 256 characters', address(x), /is not 1 to 255|expected a string, found byte 0xda/],
     ['an empty address', address(''), /the address "" is not 1 to 255 characters/],
-    ['an address beyond ASCII', address('zürich:1'), /printable ASCII/],
+    ['a non-ASCII address', address('zürich:1'), /printable ASCII/],
     ['an address with a line break', address('a\n:1'), /printable ASCII/],
-    ['32 keys of metadata', metadata(keys(32)), /^accepted$/],
-    ['33 keys', metadata(keys(33)), /metadata: 33; at most 32/],
+    ['metadata with 32 keys', metadata(keys(32)), /^accepted$/],
+    ['metadata with 33 keys', metadata(keys(33)), /metadata list has 33 items, but the limit is 32/],
     ['a key and a value of 255 characters', metadata({ [most]: ue.slice(1) }), /^accepted$/],
-    ['a key of 256', metadata({ [x]: '' }), /metadata of 256 characters; at most 255/],
-    ['a value of 256', metadata({ k: ue }), /metadata of 256 characters; at most 255/],
-    ['64 founders', founders(listOf(64)), /^accepted$/],
-    ['65 founders', founders(listOf(65)), /members: 65; at most 64/],
-    ['64 other founders', others(listOf(64)), /^accepted$/],
-    ['65 other founders', others(listOf(65)), /members: 65; at most 64/],
-    ['a founder without a name', founders([{ id: 'a b', address: 'a' }]), /member id "a b" is no name/],
-    ['a founder without an address', founders([{ id: 'a', address: '' }]), /the address ""/],
+    [
+      'a key of 256 characters',
+      metadata({ [x]: '' }),
+      /metadata string of 256 characters exceeds the limit of 255/,
+    ],
+    [
+      'a value of 256 characters',
+      metadata({ k: ue }),
+      /metadata string of 256 characters exceeds the limit of 255/,
+    ],
+    ['a list of 64 bootstrap members', founders(listOf(64)), /^accepted$/],
+    [
+      'a list of 65 bootstrap members',
+      founders(listOf(65)),
+      /members list has 65 items, but the limit is 64/,
+    ],
+    ['a list of 64 otherMembers', others(listOf(64)), /^accepted$/],
+    ['a list of 65 otherMembers', others(listOf(65)), /members list has 65 items, but the limit is 64/],
+    [
+      'a bootstrap member with an invalid id',
+      founders([{ id: 'a b', address: 'a' }]),
+      /member id "a b" is not a valid name/,
+    ],
+    ['a bootstrap member with an empty address', founders([{ id: 'a', address: '' }]), /the address ""/],
     ['a leader whose address is too long', leader({ id: 'a', address: x }), /255|found byte 0xda/],
   ];
   for (const [what, { written, read }, why] of table) {
-    it(`${what}${why.test('accepted') ? ' is fine' : ' is refused'}`, () => {
+    it(`${what}${why.test('accepted') ? ' is accepted' : ' is refused'}`, () => {
       expect(written, 'writing').toMatch(why);
       expect(read, 'reading').toMatch(why);
     });
   }
 
-  it('a lone surrogate, which no reader could see, is not written', () => {
-    expect(sent(join({ metadata: { k: 'a\uD800' } }))).toMatch(/metadata that is no Unicode/);
+  it('a lone surrogate, which UTF-8 cannot represent, is refused by the encoder', () => {
+    expect(sent(join({ metadata: { k: 'a\uD800' } }))).toMatch(/metadata string contains a lone surrogate/);
     expect(sent(join({ metadata: { k: 'a\u{1F600}' } }))).toBe('accepted');
   });
 
-  it('boot 0 in an answer to a JoinRequest is refused', () => {
+  it('a JoinAnswer with boot number 0 is refused', () => {
     const answer = { kind: 'JoinAnswer', answer: 'listed', leader: null } as const;
     expect(sent({ ...answer, boot: 0 })).toMatch(/boot is 0, less than 1/);
     expect(heard(15, 1, 0, null)).toMatch(/boot is 0, less than 1/);
@@ -93,14 +109,14 @@ describe('what is said before membership is bounded, by the writer and the reade
 });
 
 describe('metadata', () => {
-  it('is the same bytes in whatever order it was put together', () => {
+  it('encodes to the same bytes regardless of key order', () => {
     const bytesOf = (metadata: Record<string, string>) => [...encodeEnvelope(envelope(join({ metadata })))];
     expect(bytesOf({ b: '1', a: '2', 10: '3', 9: '4' })).toEqual(
       bytesOf({ 9: '4', 10: '3', a: '2', b: '1' }),
     );
   });
 
-  it('keeps keys that mean something to the language', () => {
+  it('keeps the special keys __proto__ and constructor', () => {
     const metadata = Object.fromEntries([
       ['__proto__', 'x'],
       ['constructor', 'y'],
@@ -113,31 +129,55 @@ describe('metadata', () => {
   });
 });
 
-describe('decoding refuses, and says why,', () => {
+describe('decoding a bootstrap or join message refuses, with a reason,', () => {
   const bytes = (...values: number[]): Uint8Array =>
     withPayloads(packed(14, 'a', 0, 0).subarray(0, -2), ...values);
   const huge = [0xdd, 0x7f, 0xff, 0xff, 0xff];
   const cases: readonly [string, Uint8Array, RegExp][] = [
-    ['half a member', packed(10, ['a']), /members of 1 texts, not of 2 each/],
-    ['no list of founders', packed(10, null), /members: expected an array, found byte 0xc0/],
-    ['half a pair of metadata', packed(14, 'a', ['k'], 0), /metadata of 1 texts, not of 2 each/],
-    ['metadata out of order', packed(14, 'a', ['b', '', 'a', ''], 0), /metadata keys that are not in order/],
-    ['a key twice', packed(14, 'a', ['a', '1', 'a', '2'], 0), /metadata keys that are not in order/],
-    ['metadata that is no text', packed(14, 'a', ['a', 1], 0), /metadata value: expected a string/],
+    [
+      'a member without an address',
+      packed(10, ['a']),
+      /members list has 1 strings, which is not a multiple of 2/,
+    ],
+    ['a missing list of bootstrap members', packed(10, null), /members: expected an array, found byte 0xc0/],
+    [
+      'a metadata key without a value',
+      packed(14, 'a', ['k'], 0),
+      /metadata list has 1 strings, which is not a multiple of 2/,
+    ],
+    [
+      'metadata out of order',
+      packed(14, 'a', ['b', '', 'a', ''], 0),
+      /metadata keys are not in strictly ascending order/,
+    ],
+    [
+      'a duplicate metadata key',
+      packed(14, 'a', ['a', '1', 'a', '2'], 0),
+      /metadata keys are not in strictly ascending order/,
+    ],
+    [
+      'a metadata value that is not a string',
+      packed(14, 'a', ['a', 1], 0),
+      /metadata value: expected a string/,
+    ],
     ['metadata that is not UTF-8', bytes(0x92, 0xa1, 0xff, 0xa0, 0), /metadata key is not UTF-8/],
     ['a surrogate in UTF-8', bytes(0x92, 0xa3, 0xed, 0xa0, 0x80, 0xa0, 0), /metadata key is not UTF-8/],
     [
-      'a long form of a short text',
+      'a short string in a long encoding',
       bytes(0x92, 0xda, 0, 1, 0x61, 0xa0, 0),
       /key is not in its shortest form/,
     ],
-    ['a text beyond its end', bytes(0x92, 0xda, 0xff, 0xff, 0x61), /ends within metadata key/],
-    ['metadata of a claimed length', bytes(...huge), /not of 2 each|at most 32/],
-    ['an unknown outcome', packed(15, 9, 1, null), /unknown answer 9 to a JoinRequest/],
+    [
+      'a string longer than the frame',
+      bytes(0x92, 0xda, 0xff, 0xff, 0x61),
+      /ends in the middle of metadata key/,
+    ],
+    ['metadata that claims a huge length', bytes(...huge), /not a multiple of 2|the limit is 32/],
+    ['an unknown outcome', packed(15, 9, 1, null), /unknown outcome 9 in a JoinAnswer/],
     ['two leaders', packed(15, 0, 1, ['a', 'a:1', 'b', 'b:1']), /2 leaders/],
     ['an empty list of leaders', packed(15, 0, 1, []), /0 leaders/],
-    ['a byte more', withPayloads(packed(14, 'a', [], 0), 0), /1 bytes after a JoinRequest/],
-    ['a map for a list', packr.pack([2, 'g', { a: 1 }]), /clusterId: expected a string/],
+    ['a trailing byte', withPayloads(packed(14, 'a', [], 0), 0), /1 trailing bytes after a JoinRequest/],
+    ['a map in place of the cluster id', packr.pack([2, 'g', { a: 1 }]), /clusterId: expected a string/],
   ];
   for (const [what, from, why] of cases) {
     it(what, () => {

@@ -7,23 +7,27 @@ const heard = (bytes: Uint8Array): string => reasonOf(() => decodeEnvelope(bytes
 const requestId = { boot: 3, sequence: 7 };
 
 it.each<[string, Uint8Array, string]>([
-  ['two commands', withPayloads(packed(22, 3, 7, 4, [1, 1], [2, 4, 0]), 1, 2), 'accepted'],
-  ['the question alone', packed(22, 3, 7, 4, [], []), 'accepted'],
-  ['a no-op', packed(22, 3, 7, 4, [0], [1, 4, 1]), 'a noop as a proposal'],
   [
-    'another term than the leader has',
-    packed(22, 3, 7, 4, [0], [1, 3, 0]),
-    'an entry of term 3 after term 4',
+    'accepts a request with two commands',
+    withPayloads(packed(22, 3, 7, 4, [1, 1], [2, 4, 0]), 1, 2),
+    'accepted',
   ],
-  ['no term', packed(22, 3, 7, 0, [], []), 'leaderTerm is 0, less than 1'],
-  ['a place before the first', packed(23, 3, 7, 0, 4), 'first index is 0, less than 1'],
-  ['a refusal', packed(24, 3, 7, 5), 'accepted'],
-  ['a refusal that there is not', packed(24, 3, 7, 6), 'unknown answer 6 to a ProposeRequest'],
-])('proposals that are handed on: %s', (_what, bytes, reason) => {
+  ['accepts a request without proposals', packed(22, 3, 7, 4, [], []), 'accepted'],
+  ['refuses a no-op as a proposal', packed(22, 3, 7, 4, [0], [1, 4, 1]), 'a noop entry cannot be proposed'],
+  [
+    'refuses a proposal whose term differs from leaderTerm',
+    packed(22, 3, 7, 4, [0], [1, 3, 0]),
+    'an entry of term 3 follows term 4',
+  ],
+  ['refuses leaderTerm 0', packed(22, 3, 7, 0, [], []), 'leaderTerm is 0, less than 1'],
+  ['refuses a response with first index 0', packed(23, 3, 7, 0, 4), 'first index is 0, less than 1'],
+  ['accepts a known refusal reason', packed(24, 3, 7, 5), 'accepted'],
+  ['refuses an unknown refusal reason', packed(24, 3, 7, 6), 'unknown refusal reason 6 in a ProposeAnswer'],
+])('decoding forwarded proposals %s', (_what, bytes, reason) => {
   expect(heard(bytes)).toBe(reason);
 });
 
-it('a refusal that there is not is not written', () => {
+it('encoding a ProposeAnswer with an unknown refusal reason fails', () => {
   const refused = {
     kind: 'ProposeAnswer',
     requestId,

@@ -33,7 +33,7 @@ const holding = (count: number): Message => ({
 const sent = (message: Message): string => reasonOf(() => encodeEnvelope(envelope(message)));
 const heard = (bytes: Uint8Array): string => reasonOf(() => decodeEnvelope(bytes));
 
-describe('what is missing of a log is asked for and given within bounds, by the writer and the reader alike:', () => {
+describe('the encoder and the decoder enforce the same rules on log repair messages:', () => {
   const asked = (from: number, to: number, anchor: number, term = 2, bytesMax = 64) => ({
     written: sent(request({ from, to, anchor: { index: anchor, term }, bytesMax })),
     read: heard(packed(19, 3, 7, from, to, anchor, term, bytesMax)),
@@ -43,67 +43,107 @@ describe('what is missing of a log is asked for and given within bounds, by the 
     read: heard(packed(20, 3, 7, first, sizes, runs)),
   });
   const table: readonly (readonly [string, { readonly written: string; readonly read: string }, RegExp])[] = [
-    ['one entry that is its own anchor', asked(5, 5, 5), /^accepted$/],
-    ['four before the anchor', asked(5, 8, 9), /^accepted$/],
-    ['no entries', asked(5, 4, 9), /entries 5 to 4 are none/],
-    ['an anchor before the end', asked(5, 8, 7), /the anchor 7 lies before entry 8/],
-    ['entry 0', asked(0, 8, 9), /from is 0, less than 1/],
+    ['a request for only the anchor entry', asked(5, 5, 5), /^accepted$/],
+    ['a request for four entries before the anchor', asked(5, 8, 9), /^accepted$/],
+    ['a request for an empty range', asked(5, 4, 9), /the range of entries 5 to 4 is empty/],
+    ['an anchor before the end of the range', asked(5, 8, 7), /the anchor 7 is before entry 8/],
+    ['a request for entry 0', asked(0, 8, 9), /from is 0, less than 1/],
     ['an anchor of term 0', asked(5, 8, 9, 0), /anchor term is 0, less than 1/],
-    ['an answer of no bytes', asked(5, 8, 9, 2, 0), /bytesMax is 0, less than 1/],
-    ['two entries', given(5, [0, 0], [1, 1, 1, 1, 2, 1], noop(5, 1), noop(6, 2)), /^accepted$/],
+    ['a request with bytesMax 0', asked(5, 8, 9, 2, 0), /bytesMax is 0, less than 1/],
     [
-      'terms that go back',
-      given(5, [0, 0], [1, 2, 1, 1, 1, 1], noop(5, 2), noop(6, 1)),
-      /term 1 after term 2/,
+      'a response with two entries',
+      given(5, [0, 0], [1, 1, 1, 1, 2, 1], noop(5, 1), noop(6, 2)),
+      /^accepted$/,
     ],
-    ['an entry of term 0', given(5, [0], [1, 0, 1], noop(5, 0)), /an entry of term 0|run term is 0/],
-    ['an index beyond the safe ones', given(2 ** 53, [0], [1, 1, 1], noop(2 ** 53, 1)), /not a safe integer/],
-    ['entry 0 as the first', given(0, [0], [1, 1, 1], noop(0, 1)), /first index is 0, less than 1/],
+    [
+      'a response with decreasing terms',
+      given(5, [0, 0], [1, 2, 1, 1, 1, 1], noop(5, 2), noop(6, 1)),
+      /term 1 follows term 2/,
+    ],
+    [
+      'an entry of term 0',
+      given(5, [0], [1, 0, 1], noop(5, 0)),
+      /an entry has the invalid term 0|run term is 0/,
+    ],
+    [
+      'an index beyond the safe integers',
+      given(2 ** 53, [0], [1, 1, 1], noop(2 ** 53, 1)),
+      /not a safe integer/,
+    ],
+    [
+      'a response that starts at entry 0',
+      given(0, [0], [1, 1, 1], noop(0, 1)),
+      /first index is 0, less than 1/,
+    ],
   ];
   for (const [what, { written, read }, why] of table) {
-    it(`${what}${why.test('accepted') ? ' is fine' : ' is refused'}`, () => {
+    it(`${what}${why.test('accepted') ? ' is accepted' : ' is refused'}`, () => {
       expect(written, 'writing').toMatch(why);
       expect(read, 'reading').toMatch(why);
     });
   }
 
-  it('an answer has one entry at least, and at most as many as any message', () => {
-    expect(sent(answer())).toBe('no entries');
-    expect(heard(packed(20, 3, 7, 5, [], []))).toBe('no entries');
+  it('a response must have between 1 and entriesPerMessageMax entries', () => {
+    expect(sent(answer())).toBe('a RepairAnswer has no entries');
+    expect(heard(packed(20, 3, 7, 5, [], []))).toBe('a RepairAnswer has no entries');
     expect(sent(holding(1))).toBe('accepted');
     expect(sent(holding(entriesPerMessageMax))).toBe('accepted');
     expect(sent(holding(entriesPerMessageMax + 1))).toMatch(
-      /1048577 entries; one message holds at most 1048576/,
+      /1048577 entries exceed the limit of 1048576 per message/,
     );
   });
 
-  it('entries that do not follow one another are not written, and cannot be', () => {
-    expect(sent(answer(noop(5, 1), noop(7, 1)))).toBe('entry 7 where 6 belongs');
+  it('entries that are not consecutive cannot be encoded', () => {
+    expect(sent(answer(noop(5, 1), noop(7, 1)))).toBe('found entry 7 where entry 6 was expected');
   });
 
-  it('a reason that there is not is neither written nor read', () => {
+  it('an unknown refusal reason can be neither encoded nor decoded', () => {
     expect([sent(refused('compacted')), sent(refused('not-held'))]).toEqual(['accepted', 'accepted']);
     expect(sent(refused('tired'))).toBe('reason is -1, less than 0');
     expect(heard(packed(21, 3, 7, 1))).toBe('accepted');
-    expect(heard(packed(21, 3, 7, 2))).toBe('unknown answer 2 to a RepairRequest');
+    expect(heard(packed(21, 3, 7, 2))).toBe('unknown refusal reason 2 in a RepairAnswer');
   });
 });
 
-describe('decoding refuses, and says why,', () => {
-  /** The bytes in place of the two empty arrays that end the header. */
+describe('decoding a repair message refuses, with a reason,', () => {
+  /** Builds a RepairAnswer whose two final header arrays are replaced by `bytes`. */
   const arrays = (...bytes: number[]): Uint8Array =>
     withPayloads(packed(20, 3, 7, 5, 0, 0).subarray(0, -2), ...bytes);
   const claim = [0xdd, 0x7f, 0xff, 0xff, 0xff];
   const cases: readonly [string, Uint8Array, RegExp][] = [
-    ['entries of a claimed number', arrays(...claim), /2147483647 entries; one message holds at most/],
-    ['runs of a claimed number', arrays(0x91, 0, ...claim), /runs of 2147483647 numbers, not of 3 each/],
-    ['sizes beyond the payloads', packed(20, 3, 7, 5, [3], [1, 1, 0]), /payloads of 3 bytes in 0/],
-    ['payloads beyond the sizes', withPayloads(packed(20, 3, 7, 5, [0], [1, 1, 1]), 1), /of 0 bytes in 1/],
-    ['runs of too many', packed(20, 3, 7, 5, [0], [9, 1, 1]), /runs of 9 entries for 1 payloads/],
-    ['a configuration that is none', withPayloads(packed(20, 3, 7, 5, [1], [1, 1, 2]), 1), /entry 5: /],
-    ['bytes after a request', withPayloads(packed(19, 3, 7, 5, 8, 9, 2, 64), 0), /1 bytes after a Repair/],
-    ['bytes after a refusal', withPayloads(packed(21, 3, 7, 0), 0), /1 bytes after a RepairAnswer/],
-    ['a request without its bound', packed(19, 3, 7, 5, 8, 9, 2), /kind 19 with 7 values, not 8/],
+    ['a huge claimed entry count', arrays(...claim), /2147483647 entries exceed the limit of/],
+    [
+      'a huge claimed run count',
+      arrays(0x91, 0, ...claim),
+      /runs array has 2147483647 numbers, which is not a multiple of 3/,
+    ],
+    [
+      'payloads shorter than their declared sizes',
+      packed(20, 3, 7, 5, [3], [1, 1, 0]),
+      /payload sizes add up to 3 bytes, but 0 bytes follow/,
+    ],
+    [
+      'payloads longer than their declared sizes',
+      withPayloads(packed(20, 3, 7, 5, [0], [1, 1, 1]), 1),
+      /add up to 0 bytes, but 1 bytes follow/,
+    ],
+    [
+      'runs that cover too many entries',
+      packed(20, 3, 7, 5, [0], [9, 1, 1]),
+      /runs cover 9 entries, but there are 1 payloads/,
+    ],
+    ['an invalid configuration entry', withPayloads(packed(20, 3, 7, 5, [1], [1, 1, 2]), 1), /entry 5: /],
+    [
+      'trailing bytes after a request',
+      withPayloads(packed(19, 3, 7, 5, 8, 9, 2, 64), 0),
+      /1 trailing bytes after a Repair/,
+    ],
+    [
+      'trailing bytes after a refusal',
+      withPayloads(packed(21, 3, 7, 0), 0),
+      /1 trailing bytes after a RepairAnswer/,
+    ],
+    ['a request without bytesMax', packed(19, 3, 7, 5, 8, 9, 2), /kind 19 has 7 values, expected 8/],
   ];
   for (const [what, bytes, why] of cases) {
     it(what, () => {
@@ -111,7 +151,7 @@ describe('decoding refuses, and says why,', () => {
     });
   }
 
-  it('an answer that was cut anywhere', () => {
+  it('a response that is truncated at any point', () => {
     const bytes = encodeEnvelope(
       envelope(answer({ kind: 'command', index: 5, term: 1, payload: Uint8Array.of(1, 2) }, noop(6, 1))),
     );

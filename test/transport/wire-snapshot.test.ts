@@ -18,7 +18,7 @@ const chunk = (rest: Partial<InstallSnapshot> = {}, meta: Partial<SnapshotMeta> 
 
 const sent = (message: Message): string => reasonOf(() => encodeEnvelope(envelope(message)));
 
-/** Header values by name, in the order in which they are written. */
+/** The header values of a valid chunk, in wire order. */
 const plain = { term: 5, index: 9, ofTerm: 4, size: 10, digest: DIGEST, offset: 7 };
 const json = (text: string): number[] => [...new TextEncoder().encode(text)];
 const configuration = json(JSON.stringify(emptyConfiguration));
@@ -34,13 +34,13 @@ function heard(
   );
 }
 
-describe("a snapshot's chunk", () => {
-  it('ends with its configuration as JSON and its data as it is', () => {
+describe('an encoded snapshot chunk', () => {
+  it('ends with the configuration as JSON, followed by the raw data', () => {
     const bytes = encodeEnvelope(envelope(chunk()));
     expect([...bytes.subarray(-configuration.length - 3)]).toEqual([...configuration, 1, 2, 3]);
   });
 
-  it('is decoded without copying its data, and encoded without keeping it', () => {
+  it('holds a copy of the data, and is decoded without copying it again', () => {
     const message = chunk();
     const bytes = encodeEnvelope(envelope(message));
     message.data.fill(0);
@@ -50,7 +50,7 @@ describe("a snapshot's chunk", () => {
     expect(decoded.data.buffer).toBe(bytes.buffer);
   });
 
-  it('cut anywhere before its data is refused', () => {
+  it('is refused if it is truncated at any point before its data', () => {
     const bytes = encodeEnvelope(envelope(chunk()));
     for (let length = 0; length < bytes.length - 3; length += 1) {
       expect(
@@ -61,29 +61,34 @@ describe("a snapshot's chunk", () => {
   });
 });
 
-describe('what a chunk may say is asserted by the writer and the reader alike:', () => {
+describe('the encoder and the decoder enforce the same rules on snapshot chunks:', () => {
   const table: readonly [string, written: string, read: string, RegExp][] = [
-    ['data up to the end', sent(chunk()), heard(), /^accepted$/],
+    ['data up to the end of the snapshot', sent(chunk()), heard(), /^accepted$/],
     [
-      'data beyond the end',
+      'data past the end of the snapshot',
       sent(chunk({}, { size: 9 })),
       heard({ size: 9 }),
-      /bytes 7 to 10 of a snapshot of 9/,
+      /bytes 7 to 10 are outside a snapshot of 9 bytes/,
     ],
     [
-      'nothing at the end',
+      'an empty chunk at the end of the snapshot',
       sent(chunk({ offset: 10, data: new Uint8Array(0) })),
       reasonOf(() =>
         decodeEnvelope(encodeEnvelope(envelope(chunk({ offset: 10, data: new Uint8Array(0) })))),
       ),
       /^accepted$/,
     ],
-    ['its own term', sent(chunk({}, { term: 5 })), heard({ ofTerm: 5 }), /^accepted$/],
     [
-      'a later term',
+      'a snapshot term equal to the message term',
+      sent(chunk({}, { term: 5 })),
+      heard({ ofTerm: 5 }),
+      /^accepted$/,
+    ],
+    [
+      'a snapshot term greater than the message term',
       sent(chunk({}, { term: 6 })),
       heard({ ofTerm: 6 }),
-      /a snapshot of term 6 in a message of term 5/,
+      /a snapshot of term 6 is in a message of the lower term 5/,
     ],
     ['index 0', sent(chunk({}, { index: 0 })), heard({ index: 0 }), /snapshot index is 0, less than 1/],
     ['term 0', sent(chunk({}, { term: 0 })), heard({ ofTerm: 0 }), /snapshot term is 0, less than 1/],
@@ -91,7 +96,7 @@ describe('what a chunk may say is asserted by the writer and the reader alike:',
       'a negative size',
       sent(chunk({}, { size: -1 })),
       heard({ size: -1 }),
-      /snapshot size: expected an integer|size is -1|of a snapshot of -1/,
+      /snapshot size: expected an integer|size is -1|outside a snapshot of -1/,
     ],
     ['a fractional offset', sent(chunk({ offset: 6.5 })), heard({ offset: 6.5 }), /offset is 6.5/],
     [
@@ -107,44 +112,48 @@ describe('what a chunk may say is asserted by the writer and the reader alike:',
       /is not 64 lower-case hex digits/,
     ],
     [
-      'a configuration without an id',
+      'a configuration with an invalid id',
       sent(chunk({}, { configuration: { ...emptyConfiguration, id: 'x' } })),
       heard({}, json(JSON.stringify({ ...emptyConfiguration, id: 'x' }))),
       /configuration: configuration.id is "x"/,
     ],
   ];
   for (const [what, written, read, why] of table) {
-    it(`${what}${why.test('accepted') ? ' is fine' : ' is refused'}`, () => {
+    it(`${what}${why.test('accepted') ? ' is accepted' : ' is refused'}`, () => {
       expect(written, 'writing').toMatch(why);
       expect(read, 'reading').toMatch(why);
     });
   }
 
-  it('an answer names a snapshot of no later term than its own', () => {
+  it('a response whose snapshotTerm is greater than its term is refused', () => {
     const answer = { kind: 'InstallSnapshotResponse', term: 3, snapshotIndex: 1, offset: 0 } as const;
     const read = (snapshotTerm: number): string =>
       reasonOf(() => decodeEnvelope(packed(13, 3, 1, snapshotTerm, 0)));
     expect([sent({ ...answer, snapshotTerm: 3 }), read(3)]).toEqual(['accepted', 'accepted']);
-    expect(sent({ ...answer, snapshotTerm: 4 })).toMatch(/snapshotTerm 4 is beyond term 3/);
-    expect(read(4)).toMatch(/snapshotTerm 4 is beyond term 3/);
+    expect(sent({ ...answer, snapshotTerm: 4 })).toMatch(/snapshotTerm 4 is greater than term 3/);
+    expect(read(4)).toMatch(/snapshotTerm 4 is greater than term 3/);
   });
 });
 
-describe('decoding refuses, and says why, a chunk with', () => {
+describe('decoding refuses, with a reason, a snapshot chunk with', () => {
   const deep = json(`{"id":${'['.repeat(100_000)}${']'.repeat(100_000)}}`);
   const cases: readonly [string, string, RegExp][] = [
-    ['a configuration of garbage', heard({}, [0xff, 0xfe]), /configuration: no JSON in UTF-8/],
-    ['no configuration', heard({}, []), /configuration: no JSON in UTF-8/],
+    ['garbage as its configuration', heard({}, [0xff, 0xfe]), /configuration: not valid UTF-8 JSON/],
+    ['no configuration', heard({}, []), /configuration: not valid UTF-8 JSON/],
     ['a configuration that is a list', heard({}, json('[]')), /configuration is not an object/],
-    ['unknown keys in it', heard({}, json('{"more":1}')), /configuration has unknown more/],
-    ['a configuration nested without end', heard({}, deep), /configuration.id is an object/],
-    ['a configuration longer than the frame', heard({ configurationBytes: 10_000 }), /of 10000 bytes in/],
+    ['unknown keys in its configuration', heard({}, json('{"more":1}')), /configuration has unknown more/],
+    ['a very deeply nested configuration', heard({}, deep), /configuration.id is an object/],
     [
-      'a configuration that ends in the data',
-      heard({ configurationBytes: configuration.length + 1 }),
-      /no JSON in UTF-8/,
+      'a configuration longer than the frame',
+      heard({ configurationBytes: 10_000 }),
+      /claims 10000 bytes, but only/,
     ],
-    ['a field missing', reasonOf(() => decodeEnvelope(packed(12, 5))), /kind 12 with 2 values, not 8/],
+    [
+      'a configuration length that extends into the data',
+      heard({ configurationBytes: configuration.length + 1 }),
+      /not valid UTF-8 JSON/,
+    ],
+    ['missing fields', reasonOf(() => decodeEnvelope(packed(12, 5))), /kind 12 has 2 values, expected 8/],
   ];
   for (const [what, reason, why] of cases) {
     it(what, () => {

@@ -2,9 +2,9 @@ import { deepStrictEqual, strictEqual } from 'node:assert/strict';
 import { heartbeat } from './messages.ts';
 import { endOfTurn, type InWorld, type Replica } from './world.ts';
 
-/** Whom a message reaches. */
+/** Conformance cases for which peer a message reaches. */
 export function addressingFacts(inWorld: InWorld): void {
-  inWorld('drops and counts a message to a peer it does not know', async (world) => {
+  inWorld('drops and counts a message to an unknown peer', async (world) => {
     const [a, b] = await world.pair();
     a.transport.setPeers([]);
     const before = a.transport.stats();
@@ -13,20 +13,23 @@ export function addressingFacts(inWorld: InWorld): void {
     strictEqual(a.transport.stats().messagesSent, before.messagesSent);
   });
 
-  inWorld('does not deliver to another replica at the address of the one meant', async (world) => {
-    const [a, b] = await world.pair();
-    const other = await world.open('other');
-    a.know([b, { id: 'astray', incarnation: null, address: other.address }]);
-    for (let round = 1; round <= 5; round += 1) {
-      a.transport.send(a.envelope({ id: 'astray', incarnation: null }, heartbeat(round)));
-      await world.reach(a, b);
-    }
-    strictEqual(other.received.length, 0);
-    a.know([b, other]);
-    await world.reach(a, other);
-  });
+  inWorld(
+    "does not deliver to a different replica that listens at the recipient's address",
+    async (world) => {
+      const [a, b] = await world.pair();
+      const other = await world.open('other');
+      a.know([b, { id: 'astray', incarnation: null, address: other.address }]);
+      for (let round = 1; round <= 5; round += 1) {
+        a.transport.send(a.envelope({ id: 'astray', incarnation: null }, heartbeat(round)));
+        await world.reach(a, b);
+      }
+      strictEqual(other.received.length, 0);
+      a.know([b, other]);
+      await world.reach(a, other);
+    },
+  );
 
-  inWorld('is reached at the address that it tells, in its own notation', async (world) => {
+  inWorld('is reachable at the address that it reports', async (world) => {
     const [a, b] = await world.pair();
     const at = b.transport.address;
     strictEqual(at === a.transport.address, false);
@@ -35,7 +38,7 @@ export function addressingFacts(inWorld: InWorld): void {
     strictEqual(b.transport.address, at);
   });
 
-  inWorld('reaches a peer that moved to another address, and no more the one left there', async (world) => {
+  inWorld("sends to a peer's new address after it moves, and no longer to the old one", async (world) => {
     const [a, b] = await world.pair();
     const moved = await world.open(b.id);
     a.know([moved]);
@@ -46,37 +49,43 @@ export function addressingFacts(inWorld: InWorld): void {
     strictEqual(moved.received.length, 0);
   });
 
-  inWorld('brings a message to the pair that it names, of two with one id', async (world) => {
+  inWorld('delivers to the addressed incarnation when two peers share an id', async (world) => {
     const a = await world.open('a');
     const [b, double] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
     a.know([b, double]);
     await world.reach(a, b);
     await world.reach(a, double);
     await sendSome(a, b);
-    await world.until(() => b.received.length > 0, 'a message to arrive at the one named');
+    await world.until(() => b.received.length > 0, 'a message to arrive at the addressed incarnation');
     strictEqual(double.received.length, 0);
   });
 
-  inWorld('takes the entry of an id without incarnation where none has the one named', async (world) => {
-    const a = await world.open('a');
-    const [b, double] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
-    a.know([b, { id: 'b', incarnation: null, address: double.address }]);
-    await world.reach(a, double, { id: 'b', incarnation: UNLISTED });
-    await world.reach(a, b);
-    strictEqual(double.received.length, 0);
-  });
+  inWorld(
+    'falls back to the peer listed without an incarnation when no incarnation matches',
+    async (world) => {
+      const a = await world.open('a');
+      const [b, double] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
+      a.know([b, { id: 'b', incarnation: null, address: double.address }]);
+      await world.reach(a, double, { id: 'b', incarnation: UNLISTED });
+      await world.reach(a, b);
+      strictEqual(double.received.length, 0);
+    },
+  );
 
-  inWorld('knows nobody of an id whose entries all have other incarnations', async (world) => {
-    const [a, b] = await world.pair();
-    const before = a.transport.stats();
-    a.transport.send(a.envelope({ id: b.id, incarnation: UNLISTED }, heartbeat(1)));
-    strictEqual(a.transport.stats().droppedUnknownPeer, before.droppedUnknownPeer + 1);
-    strictEqual(a.transport.stats().messagesSent, before.messagesSent);
-    a.know([b, { id: b.id, incarnation: UNLISTED, address: b.address }]);
-    await world.reach(a, b, { id: b.id, incarnation: UNLISTED });
-  });
+  inWorld(
+    'treats the recipient as unknown when its id is listed only with other incarnations',
+    async (world) => {
+      const [a, b] = await world.pair();
+      const before = a.transport.stats();
+      a.transport.send(a.envelope({ id: b.id, incarnation: UNLISTED }, heartbeat(1)));
+      strictEqual(a.transport.stats().droppedUnknownPeer, before.droppedUnknownPeer + 1);
+      strictEqual(a.transport.stats().messagesSent, before.messagesSent);
+      a.know([b, { id: b.id, incarnation: UNLISTED, address: b.address }]);
+      await world.reach(a, b, { id: b.id, incarnation: UNLISTED });
+    },
+  );
 
-  inWorld('takes the first entry of an id when no incarnation is named', async (world) => {
+  inWorld('sends to the first peer with the id when the envelope has no incarnation', async (world) => {
     const a = await world.open('a');
     const [b, double] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
     const anyB = { id: 'b', incarnation: null };
@@ -88,7 +97,7 @@ export function addressingFacts(inWorld: InWorld): void {
     strictEqual(b.received.length, 0);
   });
 
-  inWorld('reaches one process by both entries that differ in the incarnation alone', async (world) => {
+  inWorld('reaches one process through two peer entries that differ only in incarnation', async (world) => {
     const [a, b] = await world.pair();
     a.know([{ id: b.id, incarnation: OTHER, address: b.address }, b]);
     for (let round = 0; round < 5; round += 1) {
@@ -99,7 +108,7 @@ export function addressingFacts(inWorld: InWorld): void {
     deepStrictEqual(lossesOf(b), []);
   });
 
-  inWorld('hears two processes with one id, and neither silences the other', async (world) => {
+  inWorld('receives from two processes with the same id without disconnecting either', async (world) => {
     const c = await world.open('c');
     const [b, double] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
     for (const one of [b, double]) one.know([c]);
@@ -117,7 +126,7 @@ export function addressingFacts(inWorld: InWorld): void {
     await world.reach(heir, b);
   });
 
-  inWorld('keeps what it has when it is told the same peers again and again', async (world) => {
+  inWorld('keeps its connections when setPeers() is called repeatedly with the same peers', async (world) => {
     const [a, b] = await world.pair();
     for (let round = 1; round <= 100; round += 1) {
       a.know([b]);
@@ -128,7 +137,7 @@ export function addressingFacts(inWorld: InWorld): void {
     deepStrictEqual(lossesOf(a), []);
   });
 
-  inWorld('is not changed by what becomes of the list that it was told', async (world) => {
+  inWorld('is unaffected by later changes to the array passed to setPeers()', async (world) => {
     const [a, b] = await world.pair();
     const peers = [{ id: b.id, incarnation: b.incarnation, address: b.address }];
     a.transport.setPeers(peers);
@@ -148,7 +157,7 @@ async function sendSome(from: Replica, to: Replica): Promise<void> {
   }
 }
 
-/** What it was told of connections that ended. */
+/** Returns the reasons of the replica's `disconnected` events. */
 const lossesOf = ({ events }: Replica): string[] =>
   events.flatMap((event) => (event.kind === 'disconnected' ? [event.reason] : []));
 

@@ -3,9 +3,9 @@ import type { Envelope } from '../../raft/message.ts';
 import { append, heartbeat, oneOfEachKind, pattern, query } from './messages.ts';
 import type { InWorld } from './world.ts';
 
-/** What is sent arrives as it was, or is dropped and counted. */
+/** Conformance cases for delivery: a message either arrives unchanged, or is dropped and counted. */
 export function deliveryFacts(inWorld: InWorld): void {
-  inWorld('delivers every kind of message as it was sent', async (world) => {
+  inWorld('delivers every kind of message unchanged', async (world) => {
     const [a, b] = await world.pair();
     for (const message of oneOfEachKind) {
       const sent = a.envelope(b, message);
@@ -15,17 +15,17 @@ export function deliveryFacts(inWorld: InWorld): void {
     }
   });
 
-  inWorld('delivers later, and shares nothing with the sender', async (world) => {
+  inWorld('delivers asynchronously, and shares no memory with the sender', async (world) => {
     const [a, b] = await world.pair();
     const payload = new Uint8Array([1, 2, 3]);
     a.transport.send(a.envelope(b, append([payload])));
-    strictEqual(b.received.length, 0, 'send called receive');
+    strictEqual(b.received.length, 0, 'send() called receive() synchronously');
     payload.fill(9);
     await world.until(() => b.received.length > 0, 'the append to arrive');
     deepStrictEqual(b.received[0]?.message, append([new Uint8Array([1, 2, 3])]));
   });
 
-  inWorld('carries a null cluster and a null incarnation', async (world) => {
+  inWorld('delivers an envelope with a null cluster id and a null incarnation', async (world) => {
     const [a, b] = await world.pair();
     const sent: Envelope = {
       ...a.envelope(b, query),
@@ -37,7 +37,7 @@ export function deliveryFacts(inWorld: InWorld): void {
     deepStrictEqual(b.received[0], sent);
   });
 
-  inWorld('delivers a burst, each message once, and counts it', async (world) => {
+  inWorld('delivers and counts each message of a burst exactly once', async (world) => {
     const [a, b] = await world.pair();
     const before = {
       sent: a.transport.stats().messagesSent,
@@ -55,7 +55,7 @@ export function deliveryFacts(inWorld: InWorld): void {
     await world.until(() => a.transport.stats().queuedBytes === 0, 'the queue to empty');
   });
 
-  inWorld('delivers large messages whole, in both directions at once', async (world) => {
+  inWorld('delivers large messages intact, in both directions at once', async (world) => {
     const [a, b] = await world.pair();
     const large = append([pattern(1_000_000), pattern(1), pattern(300_000)]);
     a.transport.send(a.envelope(b, large));
@@ -65,17 +65,17 @@ export function deliveryFacts(inWorld: InWorld): void {
     deepStrictEqual(b.received[0]?.message, large);
   });
 
-  inWorld('drops and counts a message to a peer that is not there', async (world) => {
+  inWorld('drops and counts a message to a peer that has closed', async (world) => {
     const [a, b] = await world.pair();
     await b.close();
     const before = a.transport.stats().droppedDisconnected;
     await world.until(() => {
       a.transport.send(a.envelope(b, heartbeat(1)));
       return a.transport.stats().droppedDisconnected > before;
-    }, 'the loss of the peer to show');
+    }, 'a message to the closed peer to be dropped');
   });
 
-  inWorld('drops a message that the wire format forbids, and says why', async (world) => {
+  inWorld('drops a message that the wire format forbids, and reports why', async (world) => {
     const [a, b] = await world.pair();
     a.transport.send(
       a.envelope(b, { kind: 'Heartbeat', term: -1, round: 1, leaderCommit: 0, freshness: null }),

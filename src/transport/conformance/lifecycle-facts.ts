@@ -3,9 +3,9 @@ import { TransportFailed } from '../errors.ts';
 import { heartbeat } from './messages.ts';
 import { endOfTurn, type InWorld, identityOf } from './world.ts';
 
-/** Opening and closing. */
+/** Conformance cases for opening and closing an endpoint. */
 export function lifecycleFacts(inWorld: InWorld): void {
-  inWorld('reaches a peer that restarts at its address', async (world) => {
+  inWorld('reaches a peer that restarts at the same address', async (world) => {
     const [a, b] = await world.pair();
     await b.close();
     const again = await world.open(b.id, { at: b.address });
@@ -26,20 +26,23 @@ export function lifecycleFacts(inWorld: InWorld): void {
     strictEqual(b.received.length, count);
   });
 
-  inWorld('never throws from send: before open, after close, to itself', async (world) => {
-    const [a, b] = await world.pair();
-    a.know([a, b]);
-    a.transport.send(a.envelope(a, heartbeat(1)));
-    const unopened = world.fixture.endpoint();
-    unopened.setPeers([{ id: b.id, incarnation: null, address: b.address }]);
-    unopened.send(a.envelope(b, heartbeat(1)));
-    strictEqual(unopened.stats().messagesSent, 0);
-    await a.close();
-    a.transport.send(a.envelope(b, heartbeat(1)));
-    strictEqual(b.received.length, 0);
-  });
+  inWorld(
+    'never throws from send(), even before open, after close or when sending to itself',
+    async (world) => {
+      const [a, b] = await world.pair();
+      a.know([a, b]);
+      a.transport.send(a.envelope(a, heartbeat(1)));
+      const unopened = world.fixture.endpoint();
+      unopened.setPeers([{ id: b.id, incarnation: null, address: b.address }]);
+      unopened.send(a.envelope(b, heartbeat(1)));
+      strictEqual(unopened.stats().messagesSent, 0);
+      await a.close();
+      a.transport.send(a.envelope(b, heartbeat(1)));
+      strictEqual(b.received.length, 0);
+    },
+  );
 
-  inWorld('opens once, and closes any number of times', async (world) => {
+  inWorld('can be opened only once, and closed any number of times', async (world) => {
     const [a] = await world.pair();
     const local = { identity: identityOf('again'), receive: () => {}, observe: () => {} };
     await rejects(a.transport.open(local), TransportFailed);
@@ -48,7 +51,7 @@ export function lifecycleFacts(inWorld: InWorld): void {
     await rejects(a.transport.open(local), TransportFailed);
   });
 
-  inWorld('refuses to open at an address in use, and says so', async (world) => {
+  inWorld('fails to open with an "in use" error when the address is taken', async (world) => {
     const [a] = await world.pair();
     const second = world.fixture.endpoint(a.address);
     const local = { identity: identityOf('second'), receive: () => {}, observe: () => {} };

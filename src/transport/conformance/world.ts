@@ -5,18 +5,24 @@ import type { Envelope, Message } from '../../raft/message.ts';
 import type { Peer, Transport, TransportEvent, TransportIdentity } from '../contract.ts';
 import { query } from './messages.ts';
 
-/** Makes endpoints that can reach each other. Each test makes one of its own. */
+/** Creates endpoints that can reach each other. Each test uses a new fixture. */
 export interface ConformanceFixture {
-  /** An endpoint not yet opened; `at` asks for the address of one that was opened before. */
+  /**
+   * Returns a new, unopened endpoint. If `at` is given, the endpoint must use that address, which an earlier
+   * endpoint reported.
+   */
   endpoint(at?: string): Transport;
-  /** Lets what is under way go on, for a transport that needs to be driven. Default: one that is not is waited for. */
+  /**
+   * Advances pending work, for a transport that must be driven (a simulated one, for example). If omitted,
+   * the suite waits in real time.
+   */
   settle?(): Promise<void>;
 }
 
-/** Runs one fact with endpoints of its own. */
+/** Registers one conformance case, which runs with its own endpoints. */
 export type InWorld = (fact: string, body: (world: World) => Promise<void>) => void;
 
-/** The endpoints of one fact. */
+/** The endpoints of one conformance case. */
 export class World {
   readonly fixture: ConformanceFixture;
   readonly #replicas: Replica[] = [];
@@ -40,7 +46,7 @@ export class World {
     return replica;
   }
 
-  /** Two replicas that know and reach each other, with nothing received yet. */
+  /** Opens two replicas that are connected to each other and have empty `received` lists. */
   async pair(): Promise<[Replica, Replica]> {
     const a = await this.open('a');
     const b = await this.open('b');
@@ -52,8 +58,9 @@ export class World {
   }
 
   /**
-   * Sends until one arrives, since a transport may drop; then waits for those under way to arrive too.
-   * `named` is whom the messages are for, if that is not all of `to`.
+   * Sends probes until one arrives, since a transport may drop messages. Then waits for the probes still in
+   * flight, and clears `to.received`. `recipient` overrides the id and incarnation that the probes are
+   * addressed to.
    */
   async reach(from: Replica, to: Replica, named: Envelope['to'] = to): Promise<void> {
     const arrived = (kind: Message['kind']): boolean =>
