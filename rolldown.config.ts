@@ -1,6 +1,9 @@
 import { defineConfig, type Plugin } from 'rolldown';
 
-/** Scripts of pages, each in one file that the page holds: it has to open without any other. */
+/**
+ * Bundles the scripts of the report viewer and the playground. Each is one file that is inlined into its HTML
+ * page, so that the page needs no other file.
+ */
 export default defineConfig([
   {
     input: 'lab/report/viewer/main.ts',
@@ -17,7 +20,7 @@ export default defineConfig([
   },
 ]);
 
-/** The whole page, which is its script and nothing else. */
+/** A plugin that replaces the bundled script with a minimal HTML page that contains it. */
 function asPage(fileName: string, title: string): Plugin {
   return {
     name: 'as-page',

@@ -6,28 +6,42 @@ import { ClosingLineReporter } from './test/closing-line-reporter.ts';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
-/** `npm run test:long`: thousands of crashed and damaged disks, and clusters in every kind of trouble. */
+/**
+ * The slow tests of `npm run test:long`: thousands of crashed and damaged disks, and clusters under every
+ * kind of fault.
+ */
 const long = [
-  'test/examples/{kv,members,paused-leader,recovery}.e2e.test.ts',
+  'test/examples/kv.e2e.test.ts',
+  'test/examples/members.e2e.test.ts',
+  'test/examples/paused-leader.e2e.test.ts',
+  'test/examples/recovery.e2e.test.ts',
   'test/lab/machines/private-state.test.ts',
   'test/lab/no-planted-bug.test.ts',
   'test/lab/certification/certified-storages.test.ts',
   'test/lab/faults/more-faults.test.ts',
   'test/lab/world/situations.test.ts',
-  'test/lab/world/simulated/{run-scenario,judging}.test.ts',
+  'test/lab/world/simulated/run-scenario.test.ts',
+  'test/lab/world/simulated/judging.test.ts',
   'test/lab/world/processes/cluster.test.ts',
   'test/node/storage/lost-storage.test.ts',
   'test/raft/random-cluster.test.ts',
   'test/raft/membership/random-membership.test.ts',
-  'test/storage/disk/{recover-exhaustive,compaction-crash,damage,storm}.test.ts',
+  'test/storage/disk/recover-exhaustive.test.ts',
+  'test/storage/disk/compaction-crash.test.ts',
+  'test/storage/disk/damage.test.ts',
+  'test/storage/disk/storm.test.ts',
 ];
-/** Also of `test:long`: bugs that are planted in the place of modules, so that each test loads all sources anew. */
+/**
+ * Also part of `npm run test:long`. These tests plant bugs by replacing modules, so each must reload all
+ * sources.
+ */
 const planted = ['test/lab/planted-bugs/**/*.test.ts'];
-/** They measure the memory of their process. */
+/** Tests that measure the memory of their process, and so must not share it with other tests. */
 const alone = ['test/transport/hostile-frames.test.ts'];
 
 /**
- * What hangs ends, and what a busy machine makes slow does not. Chance has more runs in `npm run campaign`; see test/runs.ts.
+ * The timeout is long enough that only a hung test reaches it, even on a busy machine. It scales with
+ * `KONTIKI_RUNS`, because randomized tests use more seeds in `npm run campaign` (see test/runs.ts).
  */
 const testTimeout = 180_000 * Number(process.env.KONTIKI_RUNS ?? 1);
 
@@ -44,7 +58,7 @@ export default defineConfig({
   },
   test: {
     reporters: ['default', new ClosingLineReporter()],
-    // More than there are cores: many tests wait, for elections of real nodes and for disks.
+    // Use more workers than cores, because many tests spend their time waiting for real elections and disks.
     maxWorkers: 4,
     execArgv: [...engineFlags],
     projects: [
@@ -54,7 +68,7 @@ export default defineConfig({
           name: 'shared',
           include: ['test/**/*.test.ts'],
           exclude: [...long, ...planted, ...alone],
-          // Loading the modules anew for each file takes longer than most files do.
+          // Share modules between test files, because reloading them takes longer than running most files.
           isolate: false,
           testTimeout,
           hookTimeout: testTimeout,

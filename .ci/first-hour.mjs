@@ -1,5 +1,5 @@
-// Does what somebody does who has just heard of Kontiki, outside of the checkout: what the README says, step by step.
-// It tries what is committed, and needs Node, npm and git.
+// Follows the README step by step outside the checkout, as a new user would. It tests the committed files,
+// not the working tree, and needs Node, npm and git.
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ function installAndRunFirstProgram() {
   type(steps.join('\n'), checkout);
   const beganAt = performance.now();
   const { stderr } = type(last, first);
-  if (/warn/i.test(stderr)) throw new Error(`npm install warns:\n${stderr}`);
+  if (/warn/i.test(stderr)) throw new Error(`npm install printed a warning:\n${stderr}`);
   const [program] = blocks(readme, 'First program', 'js');
   writeFileSync(join(first, 'first.mjs'), program);
   const promised = /console\.log\(.*\); \/\/ (.*)/.exec(program)[1];
@@ -38,7 +38,7 @@ async function tryNextSteps() {
   try {
     terminals.start('cluster.mjs');
     const value = await ask('http://127.0.0.1:8001/apples?by=5', 'POST');
-    // A name that no counter has; and no server may end for what it is asked.
+    // Request an unusual path that names no counter. No request may crash a server.
     for (const port of [8001, 8002, 8003]) await ask(`http://127.0.0.1:${port}//:x`);
     expectIn(await ask('http://127.0.0.1:8002/apples'), value);
     await terminals.stop('cluster.mjs');
@@ -48,7 +48,7 @@ async function tryNextSteps() {
   return project;
 }
 
-/** A clone of the project brings all that it needs. */
+/** Checks that a fresh clone of the generated project can be installed and passes its tests. */
 function cloneProject(project) {
   type(
     'git init --quiet && git add . && git -c user.name=n -c user.email=n commit --quiet --message first',
@@ -60,7 +60,10 @@ function cloneProject(project) {
   );
 }
 
-/** The types, by the oldest compiler that is promised and the newest, with every way to find modules; then the package. */
+/**
+ * Type-checks a user program with the oldest supported and the newest TypeScript, in every module resolution
+ * mode. Then lints the package.
+ */
 function compileAndLint() {
   const folder = join(work, 'typed');
   cpSync(join(root, '.ci', 'typed-program.ts'), join(folder, 'program.mts'));
@@ -84,7 +87,7 @@ function compileAndLint() {
     }
   }
   type('npx publint --strict ../kontiki/kontiki-*.tgz', folder);
-  // The package has ES modules alone, which every Node.js that it runs on can also `require`.
+  // The package contains only ES modules, which every supported Node.js version can also `require`.
   type('npx attw --profile esm-only ../kontiki/kontiki-*.tgz', folder);
 }
 
@@ -104,7 +107,7 @@ try {
   await tryStateMachines(join(checkout, 'docs'), first);
   compileAndLint();
   installFromGit();
-  console.log('the first hour goes as the README says');
+  console.log('all steps in the README and the guides work as documented');
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -1,9 +1,12 @@
-// Does what the guides say, as typed.
+// Runs the commands in the guides exactly as they are written.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ask, blocks, expectIn, save, sectionOf, Terminals, type } from './newcomer.mjs';
 
-/** docs/state-machines.md: somebody's own state machine in the project that `kontiki init` writes. */
+/**
+ * Follows docs/state-machines.md, which adds a custom state machine to the project that `kontiki init`
+ * creates.
+ */
 export async function tryStateMachines(docs, first) {
   const page = join(docs, 'state-machines.md');
   const [init, test, sell] = blocks(page, 'Write yours', 'sh');
@@ -23,7 +26,7 @@ export async function tryStateMachines(docs, first) {
   });
 }
 
-/** docs/operations.md: every task, on a cluster that holds something. */
+/** Performs every task in docs/operations.md, on a cluster that already holds data. */
 export async function tryOperations(docs, project) {
   const page = join(docs, 'operations.md');
   const [line] = blocks(page, 'Add, replace and remove servers', 'text');
@@ -65,12 +68,15 @@ export async function tryOperations(docs, project) {
 }
 
 const three = ['n1', 'n2', 'n3'];
-/** What `kontiki recover` ends with that only tells what it would do. */
+/** The exit code of `kontiki recover` without `--confirm`, when it only prints what it would do. */
 const NOT_CONFIRMED = 4;
 
 const http = (id) => `http://127.0.0.1:800${id.slice(1)}`;
 
-/** Starts servers, acts once all are ready, and stops whoever runs then. */
+/**
+ * Starts the servers `ids`, calls `act` once all are ready, and then stops every server that is still
+ * running.
+ */
 async function running(project, ids, act) {
   const terminals = new Terminals(project);
   try {

@@ -1,4 +1,5 @@
-// What a user of the package writes in TypeScript: every entry of it, and a state machine of one's own.
+// A sample user program that CI type-checks against the packed package. It imports the package's entry points
+// and defines its own state machine.
 import { RaftNode, type RaftNodeOptions, type StateMachine, snapshotPolicy } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { metricProducer } from 'kontiki/opentelemetry';

@@ -1,9 +1,9 @@
 /*
- * C raft as the bench `peers` runs it: three processes over loopback with their logs on disk, and callers inside the
- * leader that propose 256 bytes, wait for them to be applied, and propose again.
+ * The C raft side of the `peers` benchmark. It runs three processes over loopback, with their logs on disk. Each caller
+ * runs inside the leader, proposes 256 bytes, waits for them to be applied, and proposes again.
  *
  * usage: c-raft DIRECTORY SECONDS CALLERS PORT PORT PORT
- * prints: proposals per second, median and 99th percentile in milliseconds
+ * prints: proposals per second, then p50 and p99 latency in milliseconds
  */
 #define _GNU_SOURCE
 #include <raft.h>
@@ -95,7 +95,7 @@ static int apply(struct raft_fsm *fsm, const struct raft_buffer *command, void *
   return 0;
 }
 
-/* The first one may campaign long before the others, so that it leads. */
+/* Runs one replica. The first replica has a much shorter election timeout than the others, so it becomes the leader. */
 static void run_member(const char *directory, int id) {
   static struct uv_loop_s loop;
   static struct raft_uv_transport transport;

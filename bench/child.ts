@@ -1,7 +1,9 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 
-/** Sends `ask` to a forked process, and resolves with what it sends next. */
+/**
+ * Sends `request` to a forked process and resolves with its next message. Rejects if the process exits first.
+ */
 export async function asks<Ask extends { readonly kind: string }, Answer>(
   child: ChildProcess,
   ask: Ask,
@@ -9,7 +11,9 @@ export async function asks<Ask extends { readonly kind: string }, Answer>(
   const gone = new AbortController();
   const answered = once(child, 'message', { signal: gone.signal }) as Promise<[Answer]>;
   const exited = once(child, 'exit', { signal: gone.signal }).then(([code]) => {
-    throw new Error(`a replica process ended with code ${String(code)} when asked to ${ask.kind}`);
+    throw new Error(
+      `a child process exited with code ${String(code)} while handling the ${ask.kind} request`,
+    );
   });
   child.send(ask);
   try {
@@ -21,17 +25,17 @@ export async function asks<Ask extends { readonly kind: string }, Answer>(
   }
 }
 
-/** In the forked process: answers its parent, one question after another, until it is asked to close. */
+/** Runs in a forked process. Replies to each request from the parent, until a `close` request arrives. */
 export function answersParent<Ask extends { readonly kind: string }>(
   answer: (ask: Ask) => Promise<object>,
 ): void {
-  // Whoever asks is gone, however that came.
+  // Exit if the parent goes away, for whatever reason.
   process.once('disconnect', () => process.exit());
   process.on('message', (ask: Ask) => {
     answer(ask).then(
       (told) => {
         process.send?.(told);
-        // Nothing keeps the process then, and a profiler writes what it has.
+        // Let the process exit naturally, so that a profiler can write its output.
         if (ask.kind === 'close') process.removeAllListeners('disconnect').disconnect();
       },
       (error: unknown) => {

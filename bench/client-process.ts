@@ -1,4 +1,4 @@
-// A client in a process of its own, which is no member; driven over IPC by its parent.
+// A child process that runs a client, which is not a cluster member. The parent controls it over IPC.
 import { type Client, connect } from 'kontiki/client';
 import { answersParent } from './child.ts';
 import { type LoadSettings, type Measured, measureLoad } from './load.ts';
@@ -23,7 +23,7 @@ async function answer(ask: ClientAsk): Promise<Measured | { readonly kind: 'conn
     await client.waitForLeader();
     return { kind: 'connected' };
   }
-  if (client === null) throw new Error(`${ask.kind} before connect`);
+  if (client === null) throw new Error(`received a ${ask.kind} request before connect`);
   if (ask.kind === 'measure') return measureLoad(client, ask);
   await client.close();
   return { kind: 'closed' };

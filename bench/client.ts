@@ -1,5 +1,6 @@
-// Callers in a process that is no member, over TCP to three replica processes with their logs on disk: by plain links, by
-// encrypted ones, and to etcd, which take turns second by second: a shared machine's speed drifts by a third within a minute.
+// Measures a client process that calls three replica processes over TCP, with their logs on disk. Kontiki
+// over plain TCP, Kontiki over TLS and etcd are measured alternately, one second each, because the speed of a
+// shared machine can drift by a third within a minute.
 import { fork } from 'node:child_process';
 import { access, constants, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -19,14 +20,19 @@ const VALUE_BYTES = 256;
 const SECONDS = 1;
 const CALLERS = [1, 16, 64, 256];
 const OPERATIONS = ['propose', 'linearizable'] as const;
-/** For the logs of all three clusters, in each round. Warming them takes as much as four. */
+/**
+ * The disk space that the logs of all three clusters need per round. The warm-up needs as much as four
+ * rounds.
+ */
 const ROUND_BYTES = 5e8;
 
-/** Prints the section; medians of so many rounds. */
+/** Runs the `client` benchmark and prints the medians over `rounds` rounds. */
 export async function benchClient(scratch: string, rounds: number): Promise<void> {
-  console.log(`\nA client process of three, values of ${VALUE_BYTES} bytes, medians of ${rounds} rounds`);
   console.log(
-    '  Our state machine counts commands, and a read gives the count; etcd keeps and gives values.',
+    `\nOne client process calling three replicas, values of ${VALUE_BYTES} bytes, medians of ${rounds} rounds`,
+  );
+  console.log(
+    "  Kontiki's state machine only counts commands and reads return the count; etcd stores and returns values.",
   );
   const etcdload = await findEtcdload();
   await inScratchDirectory(
@@ -62,7 +68,7 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
   );
 }
 
-/** Among the programs that put other systems through our work, where somebody has built those. */
+/** Returns the path of the optional `etcdload` load generator, if it has been built under `$PEERS_BUILT`. */
 async function findEtcdload(): Promise<string | undefined> {
   const { PEERS_BUILT: built } = process.env;
   if (!built) return undefined;
@@ -71,12 +77,14 @@ async function findEtcdload(): Promise<string | undefined> {
     await access(program, constants.X_OK);
     return program;
   } catch {
-    console.log(`  PEERS_BUILT is set, and there is no program ${program}: etcd.go calls etcd.`);
+    console.log(
+      `  PEERS_BUILT is set, but there is no executable ${program}; using etcd.go to load etcd instead.`,
+    );
     return undefined;
   }
 }
 
-/** Prints one row. Each ratio is the median of those within a round. */
+/** Runs `count` rounds of one load and prints a row. Each ratio is the median of the per-round ratios. */
 async function compare(contenders: readonly Contender[], load: LoadSettings, count: number): Promise<void> {
   const rounds: Figures[][] = [];
   while (rounds.length < count) {
@@ -96,7 +104,7 @@ async function compare(contenders: readonly Contender[], load: LoadSettings, cou
   );
 }
 
-/** By whom they are for. Those of the tests, which nobody trusts. */
+/** Reads the certificates of the test fixtures, keyed by owner. They are for testing only. */
 async function readCertificates(owners: readonly string[]): Promise<Record<string, Certificate>> {
   const read = (name: string): Promise<string> =>
     readFile(new URL(`../../test/fixtures/tls/${name}`, import.meta.url), 'utf8');
@@ -108,7 +116,11 @@ async function readCertificates(owners: readonly string[]): Promise<Record<strin
   return Object.fromEntries(await Promise.all(all));
 }
 
-/** @param certificates - by id, and the client's own; without them links are plain. */
+/**
+ * Starts three Kontiki replica processes and a client process.
+ *
+ * @param certificates - The certificates by replica id, plus `client`. If empty, connections use plain TCP.
+ */
 async function startOurs(
   directory: string,
   certificates: Readonly<Record<string, Certificate>>,

@@ -1,4 +1,5 @@
-// What consensus itself costs: proposals through three cores in one thread.
+// Measures the cost of the consensus algorithm alone, by running proposals through three Raft cores in one
+// thread.
 
 import { nodeClock } from '../src/doors/node-clock.ts';
 import { median } from './percentile.ts';
@@ -8,7 +9,7 @@ import { Trio } from './trio.ts';
 const PAYLOAD_BYTES = 128;
 const PROPOSALS = 400_000;
 
-/** Committed proposals per second, `batch` entries a call. */
+/** Returns the number of proposals committed per second, with `batch` entries per `propose` call. */
 function measure(batch: number): number {
   const clock = nodeClock();
   const trio = new Trio();
@@ -31,7 +32,7 @@ function measure(batch: number): number {
   return median([run(PROPOSALS), run(PROPOSALS), run(PROPOSALS)]);
 }
 
-/** Prints the section. */
+/** Runs the `core` benchmark and prints its results. */
 export function benchCore(): void {
   console.log(`\nThree in-process cores, payload ${PAYLOAD_BYTES} bytes, median of three runs`);
   for (const batch of [1, 64]) {

@@ -3,13 +3,19 @@ import { join } from 'node:path';
 
 const SECTOR_BYTES = 512;
 
-/** Bytes that were written since the machine or the process began; null where the system does not tell. */
+/**
+ * Counters of the bytes written since the machine or process started. A counter is null if the OS does not
+ * report it.
+ */
 export interface BytesWritten {
-  /** Handed over by this process in write calls, to files and to whatever else: `wchar` of /proc/self/io. */
+  /** The bytes that this process passed to write calls, whether to files or not: `wchar` in /proc/self/io. */
   readonly handedOver: number | null;
-  /** Of the pages that this process made dirty: `write_bytes` of /proc/self/io. */
+  /** The bytes of the pages that this process dirtied: `write_bytes` in /proc/self/io. */
   readonly dirtied: number | null;
-  /** By the device that the directory is on, for every program, and for the file system itself. */
+  /**
+   * The bytes written to the directory's block device, including writes by other programs and the file
+   * system.
+   */
   readonly device: number | null;
 }
 
@@ -22,12 +28,12 @@ export function bytesWritten(directory: string): BytesWritten {
   return { handedOver: field('wchar'), dirtied: field('write_bytes'), device: deviceBytes(directory) };
 }
 
-/** Of what lies below a directory, as the disk keeps it: whole blocks, also of files that are not full yet. */
+/** Returns the disk space allocated to all files under a directory. Partly filled blocks count in full. */
 export function bytesBelow(directory: string): number {
   let bytes = 0;
   for (const name of readdirSync(directory)) {
     const path = join(directory, name);
-    // What was listed may be removed by now.
+    // The file may have been removed since the directory was listed.
     const found = statSync(path, { throwIfNoEntry: false });
     if (found === undefined) continue;
     bytes += found.isDirectory() ? bytesBelow(path) : found.blocks * SECTOR_BYTES;
@@ -35,10 +41,14 @@ export function bytesBelow(directory: string): number {
   return bytes;
 }
 
-/** The seventh number of a device's line is the sectors that it wrote. */
+/**
+ * Returns the bytes written to the directory's device. The seventh field of its `stat` file counts written
+ * sectors.
+ */
 function deviceBytes(directory: string): number | null {
   const { dev } = statSync(directory);
-  // As Linux has it in user space: twelve bits of the major number above the lowest eight of the minor one.
+  // In Linux user space, a device number holds 12 bits of the major number above the low 8 bits of the minor
+  // number.
   const [major, minor] = [(dev >> 8) & 0xfff, (dev & 0xff) | ((dev >> 12) & 0xfff00)];
   const sectors = textOf(`/sys/dev/block/${major}:${minor}/stat`)?.trim().split(/\s+/)[6];
   return sectors === undefined ? null : Number(sectors) * SECTOR_BYTES;

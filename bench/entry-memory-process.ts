@@ -1,4 +1,5 @@
-// What this process takes for each of a million entries in a log's cache. Run with --expose-gc; tells its parent over IPC.
+// A child process that measures the memory used per entry when a log caches a million entries. It must run
+// with --expose-gc, and reports to its parent over IPC.
 import { msgpackCodec } from '../src/node/command-codec.ts';
 import type { Entry } from '../src/raft/log/entry.ts';
 import { heldBytes } from '../src/raft/log/entry-size.ts';
@@ -8,7 +9,7 @@ import { decodeEnvelope, encodeEnvelope } from '../src/transport/wire.ts';
 
 export interface EntryMemory {
   readonly bytes: number;
-  /** What the bounds take it for. */
+  /** The size that Kontiki's memory limits assume for one entry. */
   readonly countedBytes: number;
 }
 
@@ -16,7 +17,7 @@ const ENTRIES = 1_000_000;
 
 const [valueBytes = 0, perMessage = 0] = process.argv.slice(2).map(Number);
 const { gc } = globalThis;
-if (gc === undefined) throw new Error('expected to be run with --expose-gc');
+if (gc === undefined) throw new Error('this process must be run with --expose-gc');
 
 const log: LogState = {
   floorIndex: 0,
@@ -45,7 +46,10 @@ function commandAt(index: number): Entry {
   return { kind: 'command', index, term: 1, payload: codec.encode(value) };
 }
 
-/** As a follower has them: parts of the message that they came in. */
+/**
+ * Encodes and decodes the entries, so that their payloads are views into a received message, as on a
+ * follower.
+ */
 function received(entries: readonly Entry[]): readonly Entry[] {
   const incarnation = '0'.repeat(16);
   const prevLogIndex = log.lastIndex;
@@ -67,14 +71,14 @@ function received(entries: readonly Entry[]): readonly Entry[] {
     frameHeadBytes,
   );
   sealFrame(frame);
-  // A socket gives each of its buffers a memory of its own.
+  // Copy the frame, because a socket allocates separate memory for each buffer that it delivers.
   reader.push(new Uint8Array(frame));
   const { message } = decodeEnvelope(reader.next() ?? new Uint8Array(0));
   return message.kind === 'AppendEntries' ? message.entries : [];
 }
 
 function held(collect: () => void): number {
-  // Twice: buffers that the first one finds dead are given back after it.
+  // Collect twice, because dead buffers found by the first collection are only freed after it.
   collect();
   collect();
   return process.memoryUsage.rss();

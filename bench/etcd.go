@@ -1,8 +1,10 @@
-// etcd as the bench `client` runs it: three processes over loopback with their logs on disk, and callers in this one that
-// write or read 256 bytes under one of many keys, one call after another.
+// The etcd side of the `client` benchmark. It starts three etcd processes over loopback, with their logs on disk. Each caller
+// runs in this process and writes or reads 256 bytes under one of many keys, one call at a time.
 //
 // usage: etcd DIRECTORY PORT PORT PORT PORT PORT PORT
-// prints where the leader serves; then reads lines "propose|linearizable CALLERS SECONDS", and prints for each: calls per second, median and 99th percentile in milliseconds
+//
+// The program first prints the leader's endpoint. It then reads lines of the form "propose|linearizable CALLERS SECONDS"
+// and prints, for each line, the calls per second and the p50 and p99 latency in milliseconds.
 package main
 
 import (
@@ -35,7 +37,7 @@ const (
 type call func(client *clientv3.Client, key string) error
 
 func main() {
-	// What is to end with its parent is bound to a thread, which must not end before.
+	// The parent-death signal is tied to an OS thread, so that thread must live as long as this process.
 	runtime.LockOSThread()
 	syscall.RawSyscall(syscall.SYS_PRCTL, endWithParent, uintptr(syscall.SIGKILL), 0)
 	directory, ports := os.Args[1], os.Args[2:]
@@ -61,10 +63,10 @@ func main() {
 		do := map[string]call{"propose": put, "linearizable": get}[operation]
 		duration := time.Duration(seconds * float64(time.Second))
 		load(clients, do, callers, warmFor)
-		// Calls under way when the time is up are counted, so the time that they take is too, as it is for Kontiki.
+		// Calls still in flight at the deadline are counted, so the elapsed time includes them too, as it does for Kontiki.
 		beganAt := time.Now()
 		took := load(clients, do, callers, duration)
-		tell(took, time.Since(beganAt))
+		report(took, time.Since(beganAt))
 	}
 	for _, server := range servers {
 		check(server.Process.Kill())
@@ -93,7 +95,7 @@ func start(directory string, ports []string) []*exec.Cmd {
 	return servers
 }
 
-// As a client of Kontiki does; a follower would hand everything on.
+// connectToLeader connects directly to the leader, as a Kontiki client does. A follower would forward every call.
 func connectToLeader(ports []string, value string) []*clientv3.Client {
 	for turn := 0; ; turn++ {
 		clients := connect(ports[turn%len(ports)])
@@ -119,7 +121,7 @@ func connect(port string) []*clientv3.Client {
 	return clients
 }
 
-// A call waits for its connection and for a leader.
+// awaitReady retries a write until it succeeds, which requires both a connection and an elected leader.
 func awaitReady(client *clientv3.Client, value string) {
 	for deadline := time.Now().Add(readyWithin); ; time.Sleep(100 * time.Millisecond) {
 		within, cancel := context.WithDeadline(context.Background(), deadline)
@@ -134,9 +136,9 @@ func awaitReady(client *clientv3.Client, value string) {
 	}
 }
 
-func keyAt(place int) string { return fmt.Sprintf("key-%05d", place) }
+func keyAt(index int) string { return fmt.Sprintf("key-%05d", index) }
 
-// Returns how long each call took.
+// load runs the callers for the given duration and returns the latency of each call.
 func load(clients []*clientv3.Client, do call, callers int, duration time.Duration) []time.Duration {
 	var all sync.WaitGroup
 	took := make([][]time.Duration, callers)
@@ -145,9 +147,9 @@ func load(clients []*clientv3.Client, do call, callers int, duration time.Durati
 		all.Add(1)
 		go func(caller int) {
 			defer all.Done()
-			chance := rand.New(rand.NewSource(int64(caller)))
+			random := rand.New(rand.NewSource(int64(caller)))
 			for calledAt := time.Now(); calledAt.Before(until); calledAt = time.Now() {
-				check(do(clients[caller%len(clients)], keyAt(chance.Intn(keys))))
+				check(do(clients[caller%len(clients)], keyAt(random.Intn(keys))))
 				took[caller] = append(took[caller], time.Since(calledAt))
 			}
 		}(caller)
@@ -160,7 +162,7 @@ func load(clients []*clientv3.Client, do call, callers int, duration time.Durati
 	return together
 }
 
-func tell(took []time.Duration, duration time.Duration) {
+func report(took []time.Duration, duration time.Duration) {
 	sort.Slice(took, func(a, b int) bool { return took[a] < took[b] })
 	at := func(share float64) float64 {
 		return took[int(share*float64(len(took)-1))].Seconds() * 1000

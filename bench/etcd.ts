@@ -9,18 +9,19 @@ import { type Contender, type Figures, figuresOf } from './figures.ts';
 import type { LoadSettings } from './load.ts';
 
 const run = promisify(execFile);
-/** As etcd.go has. */
+/** The number of client connections. It matches `connections` in etcd.go. */
 const CONNECTIONS = 16;
 
 export interface Etcd extends Contender {
-  /** Whose callers are measured. */
+  /** The load generator in use: `etcd` for etcd.go, or the external `etcdload` program. */
   readonly name: 'etcd' | 'etcdload';
 }
 
 /**
- * Three etcd processes and their callers (etcd.go); null, having said why, where they cannot be had.
+ * Starts three etcd processes and their load generator (etcd.go). If etcd or Go is unavailable, prints the
+ * reason and returns null.
  *
- * @param etcdload - a program that calls in their place, see `measureBy`.
+ * @param etcdload - The path of a load generator to use instead of etcd.go. See `measureWithEtcdload`.
  */
 export async function startEtcd(directory: string, etcdload?: string): Promise<Etcd | null> {
   const program = join(directory, 'etcd');
@@ -29,11 +30,11 @@ export async function startEtcd(directory: string, etcdload?: string): Promise<E
   const callers = spawn(program, [directory, ...ports], { stdio: ['pipe', 'pipe', 'inherit'] });
   const ended = once(callers, 'exit');
   const lines = createInterface(callers.stdout)[Symbol.asyncIterator]();
-  // That it has ended shows where its answer is missing.
+  // Ignore write errors. If the load generator has exited, `nextLine` reports it.
   callers.stdin.on('error', () => {});
   const nextLine = async (): Promise<string> => {
     const { done, value } = await lines.next();
-    if (done) throw new Error('the callers of etcd have ended');
+    if (done) throw new Error('the etcd load generator has exited');
     return value;
   };
   const leader = await nextLine();
@@ -51,19 +52,22 @@ export async function startEtcd(directory: string, etcdload?: string): Promise<E
   };
 }
 
-/** It takes `ENDPOINT put|get SECONDS CONNECTIONS CALLERS`, connects anew each time, and counts after half a second. */
+/**
+ * Measures one load with the `etcdload` program. Its arguments are `ENDPOINT put|get SECONDS CONNECTIONS
+ * CALLERS`. It opens new connections on each run and starts counting after half a second.
+ */
 async function measureBy(etcdload: string, leader: string, load: LoadSettings): Promise<Figures> {
   const { operation, seconds, callers } = load;
   const sizes = [seconds, Math.min(callers, CONNECTIONS), callers].map(String);
   const { stdout } = await run(etcdload, [leader, operation === 'propose' ? 'put' : 'get', ...sizes]);
   const found = /ops\/s=(\S+) p50=(\S+)ms p99=(\S+)ms errs=0$/m.exec(stdout);
-  if (found === null) throw new Error(`${etcdload} told of no run without errors: ${stdout.trim()}`);
+  if (found === null) throw new Error(`${etcdload} did not report an error-free run: ${stdout.trim()}`);
   return figuresOf(found.slice(1).join(' '));
 }
 
 async function build(program: string): Promise<boolean> {
   const source = fileURLToPath(new URL('../../bench/etcd.go', import.meta.url));
-  // Debian's packages of Go are sources outside of any module.
+  // Debian installs Go libraries as GOPATH sources, not as modules.
   const env = { ...process.env, GO111MODULE: 'off', GOPATH: '/usr/share/gocode' };
   try {
     await run('etcd', ['--version']);
@@ -71,7 +75,9 @@ async function build(program: string): Promise<boolean> {
     return true;
   } catch (error) {
     console.log(`  etcd cannot be measured here: ${error instanceof Error ? error.message.trim() : error}`);
-    console.log('  Debian has what it needs: apt-get install etcd-server golang-go golang-etcd-server-dev');
+    console.log(
+      '  On Debian, install the prerequisites: apt-get install etcd-server golang-go golang-etcd-server-dev',
+    );
     return false;
   }
 }

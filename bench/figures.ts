@@ -3,13 +3,16 @@ import { median } from './percentile.ts';
 
 export type Figures = Omit<Measured, 'kind'>;
 
-/** A cluster that runs, and its callers. */
+/** A running cluster under comparison, together with its load generator. */
 export interface Contender {
   measure(load: LoadSettings): Promise<Figures>;
   close(): Promise<void>;
 }
 
-/** What a peer's program prints of each load on a line: calls per second, median and 99th percentile in milliseconds. */
+/**
+ * Parses the output of another implementation's benchmark program. Each line describes one load: calls per
+ * second, then p50 and p99 latency in milliseconds.
+ */
 export function parseFigures(printed: string): Figures[] {
   return printed.trim().split('\n').map(figuresOf);
 }
@@ -19,7 +22,7 @@ export function figuresOf(line: string): Figures {
   return { perSecond, p50Ms, p99Ms };
 }
 
-/** Of the load at `place` in each round. */
+/** Returns the medians, across all rounds, of the figures at index `position` of each round. */
 export function medianOf(rounds: readonly (readonly Figures[])[], place: number): Figures {
   const middle = (of: (figures: Figures) => number): number =>
     median(rounds.flatMap((figures) => figures[place] ?? []).map(of));
@@ -30,7 +33,7 @@ export function medianOf(rounds: readonly (readonly Figures[])[], place: number)
   };
 }
 
-/** Two columns. */
+/** Formats the throughput and the p99 latency as two table columns. */
 export function told({ perSecond, p99Ms }: Figures): [perSecond: string, p99: string] {
   return [`${Math.round(perSecond).toLocaleString('en')}/s`, `${p99Ms.toFixed(2)} ms`];
 }

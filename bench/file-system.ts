@@ -12,10 +12,17 @@ const MEMORY = new Map([
   [0x858458f6, 'ramfs'],
 ]);
 
-/** On which kind a folder lies. @throws Error when it is kept in memory: there is no disk to measure then. */
+/**
+ * Returns the name of the file system that holds a directory.
+ *
+ * @throws Error if the file system is in memory, because there is then no disk to measure.
+ */
 export async function fileSystemOf(directory: string): Promise<string> {
   const { type } = await statfs(directory);
   const memory = MEMORY.get(type);
-  if (memory !== undefined) throw new Error(`${directory} is on ${memory}, which is no disk to be measured`);
+  if (memory !== undefined)
+    throw new Error(
+      `${directory} is on ${memory}, an in-memory file system; this benchmark needs a real disk`,
+    );
   return names.get(type) ?? `file system 0x${type.toString(16)}`;
 }

@@ -3,9 +3,9 @@ import type { StateMachine } from 'kontiki';
 const BLOCK_BYTES = 256 * 1024;
 
 /**
- * A state of any size that holds nothing: its snapshot is made on the fly, a block at a time, of words that
- * depend on the block's number; restoring one only checks that it is those very words. So whatever memory
- * a snapshot takes is the library's.
+ * A state machine that simulates a state of any size without storing it. `snapshot` generates the data block
+ * by block, from 32-bit words that depend on the block number, and `restore` only verifies that data. Any
+ * memory used during a snapshot is therefore used by the library.
  */
 export class GeneratedState implements StateMachine<null, null, null, number> {
   readonly #bytes: number;
@@ -46,14 +46,14 @@ export class GeneratedState implements StateMachine<null, null, null, number> {
         const expected = block.subarray(inBlock, inBlock + length);
         if (Buffer.compare(chunk.subarray(read, read + length), expected) !== 0) {
           throw new Error(
-            `the snapshot differs from what was written, between ${offset} and ${offset + length}`,
+            `the snapshot differs from what was written, between offsets ${offset} and ${offset + length}`,
           );
         }
         read += length;
         offset += length;
       }
     }
-    if (offset !== this.#bytes) throw new Error(`the snapshot has ${offset} bytes, not ${this.#bytes}`);
+    if (offset !== this.#bytes) throw new Error(`the snapshot has ${offset} bytes, expected ${this.#bytes}`);
     this.#onRestored();
   }
 
@@ -64,7 +64,7 @@ export class GeneratedState implements StateMachine<null, null, null, number> {
   }
 }
 
-/** Xorshift: the same in every process. */
+/** Returns xorshift pseudo-random words from a fixed seed, so that every process generates the same ones. */
 function randomWords(count: number): Uint32Array {
   let word = 0x2545f491;
   return Uint32Array.from({ length: count }, () => {

@@ -1,4 +1,4 @@
-// One host of the groups bench, in a process of its own; driven over IPC by its parent.
+// A child process that runs one host for the `groups` benchmark. The parent controls it over IPC.
 import { setTimeout as passed } from 'node:timers/promises';
 import { RaftHost, type RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
@@ -13,14 +13,17 @@ export interface Place {
   readonly address: string;
 }
 
-/** What the parent asks. */
+/** A request from the parent process. */
 export type GroupsAsk =
   | { readonly kind: 'start'; readonly self: Place; readonly directory: string }
-  /** Each is founded by the next member, and led by it. */
+  /**
+   * Opens groups `from` (inclusive) to `to` (exclusive). The members take turns to bootstrap a group and lead
+   * it.
+   */
   | { readonly kind: 'open'; readonly members: readonly Place[]; readonly from: number; readonly to: number }
-  | { readonly kind: 'rest'; readonly seconds: number }
-  | { readonly kind: 'weigh' }
-  /** In each of the groups up to `groups` that are led here, by so many callers. */
+  | { readonly kind: 'idle'; readonly seconds: number }
+  | { readonly kind: 'memory' }
+  /** Runs `callers` concurrent callers in each of the first `groups` groups that this host leads. */
   | { readonly kind: 'measure'; readonly groups: number; readonly callers: number; readonly seconds: number }
   | { readonly kind: 'close' };
 
@@ -38,10 +41,10 @@ async function answer(ask: GroupsAsk): Promise<object> {
     });
     return {};
   }
-  if (host === null) throw new Error(`${ask.kind} before start`);
+  if (host === null) throw new Error(`received a ${ask.kind} request before start`);
   if (ask.kind === 'open') return open(host, ask);
-  if (ask.kind === 'rest') return rest(ask.seconds);
-  if (ask.kind === 'weigh') {
+  if (ask.kind === 'idle') return rest(ask.seconds);
+  if (ask.kind === 'memory') {
     globalThis.gc?.();
     return { residentBytes: process.memoryUsage.rss() };
   }
@@ -66,7 +69,7 @@ async function open(on: RaftHost, { members, from, to }: GroupsAsk & { kind: 'op
   return {};
 }
 
-/** Which share of a processor it took while nothing was asked. */
+/** Waits for `seconds` without load, and returns the fraction of one CPU that the process used meanwhile. */
 async function rest(seconds: number): Promise<{ share: number }> {
   const before = process.cpuUsage();
   await passed(seconds * 1000);

@@ -1,4 +1,5 @@
-// Many groups on three processes over TCP, with their logs on disk: what idle ones cost, and what many busy ones reach together.
+// Measures many Raft groups on three processes over TCP, with their logs on disk: the cost of idle groups,
+// and the combined throughput of busy groups.
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
@@ -10,19 +11,24 @@ import type { GroupsAsk } from './groups-process.ts';
 import { row } from './table.ts';
 
 const BUSY = 100;
-/** In each group. */
+/** The number of concurrent callers in each group. */
 const CALLERS = 16;
-/** Groups that are founded at a time. */
+/** The number of groups that are bootstrapped at a time. */
 const STEP = 50;
 const SECONDS = 5;
-/** Some time after a load V8 tidies its heap, for a quarter of a second. That is counted, and must not outweigh all else. */
+/**
+ * How long idle CPU use is measured. Some time after a load, V8 cleans up its heap for a quarter of a second.
+ * That work is counted, so the period must be long enough that it does not dominate.
+ */
 const IDLE_SECONDS = 60;
 
-/** Prints the section. The directory is made and emptied. */
+/** Runs the `groups` benchmark with `idle` idle groups, in a temporary directory under `scratch`. */
 export async function benchGroups(scratch: string, idle: number): Promise<void> {
   await mkdir(scratch, { recursive: true });
   const directory = await mkdtemp(join(scratch, 'groups-'));
-  console.log('\nGroups of three replicas on three processes over TCP, each process leads a third of them');
+  console.log(
+    '\nGroups of three replicas on three processes over TCP; each process leads a third of the groups',
+  );
   const ports = await freePorts(3);
   const members = ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }));
   const program = fileURLToPath(new URL('./groups-process.js', import.meta.url));
@@ -31,7 +37,7 @@ export async function benchGroups(scratch: string, idle: number): Promise<void> 
     await Promise.all(
       hosts.map((host, at) => {
         const self = members[at];
-        if (self === undefined) throw new Error('a host without a place');
+        if (self === undefined) throw new Error('a host has no id and address');
         return asks<GroupsAsk, object>(host, { kind: 'start', self, directory: join(directory, self.id) });
       }),
     );
@@ -42,7 +48,8 @@ export async function benchGroups(scratch: string, idle: number): Promise<void> 
     await measured(hosts, 1);
     await open(1, BUSY);
     await measured(hosts, BUSY);
-    // All elections at once are more than three processes on one machine bear.
+    // Open the groups in batches. Holding all elections at once would overload three processes on one
+    // machine.
     for (let from = BUSY; from < idle; from += STEP) await open(from, Math.min(from + STEP, idle));
     const many = await restOf(hosts, IDLE_SECONDS);
     row(
@@ -50,7 +57,7 @@ export async function benchGroups(scratch: string, idle: number): Promise<void> 
       `${(100 * many.share).toFixed(1)}% of a core in each process`,
     );
     const bytesEach = (many.residentBytes - one.residentBytes) / (idle - 1);
-    row('memory of an idle group', `${Math.round(bytesEach / 1024)} KiB in each process`);
+    row('memory per idle group', `${Math.round(bytesEach / 1024)} KiB in each process`);
     const ended = hosts.map((host) => once(host, 'exit'));
     await all(hosts, { kind: 'close' });
     await Promise.all(ended);
@@ -64,15 +71,15 @@ function all<Told extends object>(hosts: readonly ChildProcess[], ask: GroupsAsk
   return Promise.all(hosts.map((host) => asks<GroupsAsk, Told>(host, ask)));
 }
 
-/** Of the process that needs the most. */
+/** Returns the highest idle CPU share and the highest resident memory among the hosts. */
 async function restOf(
   hosts: readonly ChildProcess[],
   seconds: number,
 ): Promise<{ share: number; residentBytes: number }> {
-  // They fall silent first.
-  await all(hosts, { kind: 'rest', seconds: SECONDS });
-  const rested = await all<{ share: number }>(hosts, { kind: 'rest', seconds });
-  const weighed = await all<{ residentBytes: number }>(hosts, { kind: 'weigh' });
+  // Give the groups time to quiesce before measuring.
+  await all(hosts, { kind: 'idle', seconds: SECONDS });
+  const rested = await all<{ share: number }>(hosts, { kind: 'idle', seconds });
+  const weighed = await all<{ residentBytes: number }>(hosts, { kind: 'memory' });
   return {
     share: Math.max(...rested.map(({ share }) => share)),
     residentBytes: Math.max(...weighed.map(({ residentBytes }) => residentBytes)),

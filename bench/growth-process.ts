@@ -1,4 +1,4 @@
-// One replica of the growth bench, in a process of its own; driven over IPC by its parent.
+// A child process that runs one replica for the `growth` benchmark. The parent controls it over IPC.
 import { RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
@@ -6,14 +6,14 @@ import { answersParent } from './child.ts';
 import { type LoadSettings, type Measured, measureLoad } from './load.ts';
 import type { OpenAsk } from './open-ask.ts';
 
-/** What the parent asks. */
+/** A request from the parent process. */
 export type Ask =
   | OpenAsk
   | ({ readonly kind: 'measure' } & LoadSettings)
   | { readonly kind: 'status' }
   | { readonly kind: 'close' };
 
-/** What it is told. */
+/** A reply to the parent process. */
 export type Answer = Measured | Status | { readonly kind: 'closed' };
 
 export interface Status {
@@ -21,7 +21,7 @@ export interface Status {
   readonly leads: boolean;
   readonly term: number;
   readonly appliedIndex: number;
-  /** Since the process began. */
+  /** The CPU time used since the process started. */
   readonly processorMs: number;
   readonly peakBytes: number;
 }
@@ -38,16 +38,16 @@ async function answer(ask: Ask): Promise<Answer> {
       storage: fileStorage({ directory: ask.directory }),
       transport: tcpTransport({ listen: self?.address ?? '' }),
       stateMachine: { apply: (_, { index }) => index, query: () => 0 },
-      // A follower that is behind is to get entries.
+      // Take no snapshots, so that a lagging follower catches up from log entries.
       snapshots: { due: () => false },
       bootstrap: { members: ask.members },
-      // Many processes share few processors.
+      // Use long timeouts, because many processes share few CPUs.
       raft: { electionTimeoutMinMs: 5_000, electionTimeoutMaxMs: 6_000 },
     });
     await node.waitForLeader({ timeoutMs: 60_000 });
     return status(node);
   }
-  if (node === null) throw new Error(`${ask.kind} before open`);
+  if (node === null) throw new Error(`received a ${ask.kind} request before open`);
   if (ask.kind === 'measure') return measureLoad(node, ask);
   if (ask.kind === 'status') return status(node);
   await node.close();

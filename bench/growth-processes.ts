@@ -7,12 +7,12 @@ import { asks } from './child.ts';
 import type { Answer, Ask, Status } from './growth-process.ts';
 import type { LoadSettings, Measured } from './load.ts';
 
-/** What a load came to, and what the leader's process spent on it. */
+/** The results of a load, plus the CPU time that the leader's process used per applied entry. */
 export interface Spent extends Measured {
   readonly processorMsEach: number;
 }
 
-/** Replica processes over TCP, as many as asked for, any of which may be stopped and started again. */
+/** A cluster of any number of replica processes over TCP. Each replica can be stopped and restarted. */
 export class GrowthProcesses {
   readonly members: readonly { readonly id: string; readonly address: string }[];
   readonly #directory: string;
@@ -35,7 +35,7 @@ export class GrowthProcesses {
     return processes;
   }
 
-  /** Any that does not lead. */
+  /** The index of a replica that is not the leader. */
   get follower(): number {
     return this.#leader === 0 ? 1 : 0;
   }
@@ -60,7 +60,7 @@ export class GrowthProcesses {
     await exited;
   }
 
-  /** Callers within the leader's process. */
+  /** Measures a proposal load whose callers run inside the leader's process. */
   async measure(load: Omit<LoadSettings, 'operation'>): Promise<Spent> {
     const before = await this.leaderStatus();
     const told = await this.#ask(this.#leader, { kind: 'measure', operation: 'propose', ...load });
@@ -80,7 +80,7 @@ export class GrowthProcesses {
     return told;
   }
 
-  /** However far it came. */
+  /** Kills all replica processes, whatever state they are in. */
   async kill(): Promise<void> {
     await Promise.all(this.#children.map((_, replica) => this.stop(replica)));
   }
@@ -88,7 +88,7 @@ export class GrowthProcesses {
   async #findLeader(): Promise<void> {
     const all = await Promise.all(this.members.map((_, replica) => this.status(replica)));
     this.#leader = all.findIndex(({ leads }) => leads);
-    if (this.#leader === -1) throw new Error('no process leads');
+    if (this.#leader === -1) throw new Error('no replica process is the leader');
   }
 
   #ask(replica: number, ask: Ask): Promise<Answer> {

@@ -1,4 +1,5 @@
-// What becomes of a cluster when one thing about it is ten times as much: replicas, a command's size, how far a follower is behind.
+// Measures how a cluster scales with the number of replicas, the command size, and how far a follower lags
+// behind.
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,7 +10,11 @@ const REPLICAS = [3, 9, 15];
 const COMMAND_BYTES = [1024, 64 * 1024, 1024 * 1024];
 const SECONDS = 3;
 
-/** Prints the section. The directory is made and emptied. @param behind - entries that the follower lacks. */
+/**
+ * Runs the `growth` benchmark in temporary directories under `scratch`.
+ *
+ * @param behind - The number of entries that the lagging follower has to catch up on.
+ */
 export async function benchGrowth(scratch: string, behind: number): Promise<void> {
   console.log('\nGrowth: replica processes over TCP, logs on disk, no snapshots');
   for (const count of REPLICAS) {
@@ -22,7 +27,7 @@ export async function benchGrowth(scratch: string, behind: number): Promise<void
       row(
         `${count} replicas`,
         `${whole(perSecond)}/s`,
-        `leader ${whole(processorMsEach * 1000)} us of processor each`,
+        `leader CPU ${whole(processorMsEach * 1000)} us per entry`,
       );
     });
   }
@@ -34,7 +39,7 @@ export async function benchGrowth(scratch: string, behind: number): Promise<void
       row(
         `commands of ${whole(valueBytes / 1024)} KiB`,
         `${whole(told.perSecond * mebibytes)} MiB/s`,
-        `leader ${whole(told.processorMsEach / mebibytes)} ms of processor a MiB`,
+        `leader CPU ${whole(told.processorMsEach / mebibytes)} ms per MiB`,
         `peak ${whole(peakBytes / 1024 / 1024)} MiB`,
       );
     });
@@ -61,8 +66,8 @@ async function benchBehind(processes: GrowthProcesses, behind: number): Promise<
   const meanwhile = await processes.measure(load);
   await catchingUp;
   row(`${whole(target)} entries behind`, `caught up in ${whole(tookMs)} ms`);
-  row('16 callers before', `${whole(alone.perSecond)}/s`, `p99 ${whole(alone.p99Ms)} ms`);
-  row('16 callers meanwhile', `${whole(meanwhile.perSecond)}/s`, `p99 ${whole(meanwhile.p99Ms)} ms`);
+  row('16 callers before catch-up', `${whole(alone.perSecond)}/s`, `p99 ${whole(alone.p99Ms)} ms`);
+  row('16 callers during catch-up', `${whole(meanwhile.perSecond)}/s`, `p99 ${whole(meanwhile.p99Ms)} ms`);
 }
 
 async function withProcesses(

@@ -1,11 +1,11 @@
 import { nodeClock } from '../src/doors/node-clock.ts';
 import { percentile } from './percentile.ts';
 
-/** What callers do, one call after another. */
+/** A closed-loop load: each caller waits for one call to finish before it makes the next. */
 export interface LoadSettings {
   readonly operation: 'propose' | 'linearizable' | 'lease' | 'local';
   readonly callers: number;
-  /** Of what is proposed. */
+  /** The size of each proposed value. */
   readonly valueBytes?: number;
   readonly seconds: number;
 }
@@ -17,13 +17,16 @@ export interface Measured {
   readonly p99Ms: number;
 }
 
-/** A node, or a client of one. */
+/** The `RaftNode` or `Client` that receives the load. */
 export interface Callee {
   propose(value: Uint8Array): Promise<unknown>;
   read(query: null, options: { readonly consistency: 'linearizable' | 'lease' | 'local' }): Promise<unknown>;
 }
 
-/** Of load before anything is measured. A server runs for days, and V8 goes on compiling what it runs for some fifteen seconds. */
+/**
+ * How long to apply load before measuring. A real server runs for days, and V8 keeps optimizing the hot code
+ * for about fifteen seconds.
+ */
 export const WARM_SECONDS = 15;
 
 const clock = nodeClock();

@@ -1,4 +1,5 @@
-// npm run bench [section[=number]...], see README.md. Measures and prints; asserts nothing.
+// The entry point of `npm run bench [section[=number]...]`; see README.md. The benchmarks print measurements
+// and assert nothing.
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { benchClient } from './client.ts';
@@ -18,7 +19,9 @@ import { benchSustained } from './sustained.ts';
 import { benchToxiproxy } from './toxiproxy.ts';
 import { tellingWithheldTime } from './withheld-time.ts';
 
-/** On the disk of this directory, which is the one to be measured. */
+/**
+ * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
+ */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
   core: () => benchCore(),
@@ -40,7 +43,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
 const asked = new Map(process.argv.slice(2).map((argument) => sectionOf(argument)));
 const unknown = [...asked.keys()].filter((name) => !(name in sections));
 if (unknown.length > 0) {
-  console.error(`no section ${unknown.join(', ')}; there are ${Object.keys(sections).join(', ')}`);
+  console.error(`unknown section ${unknown.join(', ')}; expected one of ${Object.keys(sections).join(', ')}`);
   process.exitCode = 2;
 } else {
   console.log(`Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown processor'}`);
@@ -49,7 +52,7 @@ if (unknown.length > 0) {
   }
 }
 
-/** `snapshot` or `snapshot=256`. */
+/** Parses an argument such as `snapshot` or `snapshot=256`. */
 function sectionOf(argument: string): [name: string, size: number | undefined] {
   const [, name = '', size] = /^([a-z]+)(?:=([1-9][0-9]*))?$/.exec(argument) ?? [null, argument];
   return [name, size === undefined ? undefined : Number(size)];

@@ -1,8 +1,8 @@
-// What three compacting cores hold in memory, at several lengths of their history. Run with --expose-gc; tells
-// its parent over IPC.
+// A child process that measures the memory of three Raft cores with log compaction, after various numbers of
+// committed entries. It must run with --expose-gc, and reports to its parent over IPC.
 import { Trio } from './trio.ts';
 
-/** Bytes of the JavaScript heap and of buffers, per core, about this many committed entries into its life. */
+/** The bytes of JavaScript heap and buffers that one core uses after about `committed` entries. */
 export interface Held {
   readonly committed: number;
   readonly bytesPerCore: number;
@@ -10,18 +10,18 @@ export interface Held {
 
 const PAYLOAD_BYTES = 128;
 const BATCH = 64;
-/** Those of the default policy. */
+/** The same values as the default snapshot policy. */
 const COMPACTION = { everyEntries: 10_000, keepEntries: 1_000 };
 
 const counts = process.argv.slice(2).map(Number);
 const { gc } = globalThis;
-if (gc === undefined) throw new Error('expected to be run with --expose-gc');
+if (gc === undefined) throw new Error('this process must be run with --expose-gc');
 
 const before = held(gc);
 const trio = new Trio(COMPACTION);
 const leader = trio.leader();
 for (const committed of counts) {
-  // Half way to the next snapshot: right after one the least is held.
+  // Measure halfway to the next snapshot, because memory use is at its lowest right after one.
   const until = committed + COMPACTION.everyEntries / 2;
   while (leader.state.commitIndex < until) propose(Math.min(BATCH, until - leader.state.commitIndex));
   process.send?.({ committed, bytesPerCore: (held(gc) - before) / trio.cores.size } satisfies Held);
@@ -29,19 +29,19 @@ for (const committed of counts) {
 process.disconnect();
 
 function propose(count: number): void {
-  // A payload of its own for each entry, as commands have.
+  // Allocate a separate payload for each entry, as real commands have.
   const call = Array.from(
     { length: count },
     () => ({ kind: 'command', payload: new Uint8Array(PAYLOAD_BYTES) }) as const,
   );
   trio.now += 0.01;
   const { accepted } = leader.propose(trio.now, call);
-  if (!accepted) throw new Error('the bench proposes more than its leader takes');
+  if (!accepted) throw new Error('the leader refused a proposal from the benchmark');
   trio.pump();
 }
 
 function held(collect: () => void): number {
-  // Twice: buffers that the first one finds dead are given back after it.
+  // Collect twice, because dead buffers found by the first collection are only freed after it.
   collect();
   collect();
   const { heapUsed, external } = process.memoryUsage();

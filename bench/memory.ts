@@ -1,4 +1,5 @@
-// What the core of one replica holds in memory while its log is compacted: flat, however long it has run; and what one entry takes.
+// Measures the memory of one Raft core with log compaction, which should stay flat however long the core has
+// run. Also measures the memory per cached entry.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -8,20 +9,20 @@ import { row } from './table.ts';
 
 const COUNTS = [10_000, 100_000, 1_000_000, 10_000_000];
 const VALUE_BYTES = [1, 100];
-/** Entries of one message; 0 for those that the replica proposed itself. */
+/** The number of entries per received message. 0 means that the replica proposed the entries itself. */
 const PER_MESSAGE = [0, 1, 64];
 
-/** Prints the section. */
+/** Runs the `memory` benchmark and prints its results. */
 export async function benchMemory(): Promise<void> {
-  console.log('\nMemory of one core, of three in one thread, a snapshot every 10,000 entries of 128 bytes');
-  await inProcess('memory-process', COUNTS, ({ committed, bytesPerCore }: Held) => {
+  console.log('\nMemory per core, three cores in one thread, a snapshot every 10,000 entries of 128 bytes');
+  await inProcess('./memory-process.js', COUNTS, ({ committed, bytesPerCore }: Held) => {
     row(`${committed.toLocaleString('en')} committed`, `${Math.round(bytesPerCore / 1024)} KiB`);
   });
-  console.log('\nMemory of one entry, of a million that a replica caches');
+  console.log('\nMemory per entry, with a million entries in the cache of a replica');
   for (const valueBytes of VALUE_BYTES) {
     for (const perMessage of PER_MESSAGE) {
-      const from = perMessage === 0 ? 'proposed' : `received, ${perMessage} a message`;
-      await inProcess('entry-memory-process', [valueBytes, perMessage], (told: EntryMemory) => {
+      const from = perMessage === 0 ? 'proposed' : `received, ${perMessage} per message`;
+      await inProcess('./entry-memory-process.js', [valueBytes, perMessage], (told: EntryMemory) => {
         const counted = `counted as ${told.countedBytes}`;
         row(`${valueBytes} bytes, ${from}`, `${Math.round(told.bytes)} bytes`, counted);
       });
@@ -30,14 +31,14 @@ export async function benchMemory(): Promise<void> {
 }
 
 async function inProcess<Told>(
-  name: string,
+  program: string,
   settings: readonly number[],
   onTold: (told: Told) => void,
 ): Promise<void> {
-  const process = fork(fileURLToPath(new URL(`./${name}.js`, import.meta.url)), settings.map(String), {
+  const process = fork(fileURLToPath(new URL(program, import.meta.url)), settings.map(String), {
     execArgv: ['--expose-gc'],
   });
   process.on('message', onTold);
   const [code] = await once(process, 'exit');
-  if (code !== 0) throw new Error(`the process of the memory bench ended with code ${code}`);
+  if (code !== 0) throw new Error(`the child process of the memory benchmark exited with code ${code}`);
 }

@@ -1,4 +1,4 @@
-/** What a parent asks of the process of a replica first. */
+/** The first request that a parent sends to a replica process. It makes the process open its replica. */
 export interface OpenAsk {
   readonly kind: 'open';
   readonly id: string;

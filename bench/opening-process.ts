@@ -1,19 +1,20 @@
-// One process that writes a log of so many entries, or opens it and tells its parent what that took.
+// A child process that either writes a log with a given number of entries, or opens that log and reports the
+// cost to its parent.
 import { rmSync } from 'node:fs';
 import type { Entry } from '../src/raft/log/entry.ts';
 import { fileStorage } from '../src/storage/index.ts';
 
-/** What opening a log cost. */
+/** The time and memory that it took to open a log. */
 export interface Opened {
   readonly tookMs: number;
-  /** Of the process beyond what it had before, right after opening and at its highest. */
+  /** The growth in resident memory right after opening. `peakBytes` is the growth at its peak. */
   readonly residentBytes: number;
   readonly peakBytes: number;
 }
 
 const PAYLOAD_BYTES = 128;
 const BATCH = 64;
-/** As many writes are under way as the storage puts into one commit, and some more. */
+/** The number of concurrent writes: somewhat more than the storage puts into one commit. */
 const UNDER_WAY = 64;
 
 const [mode, directory = '', backend, count] = process.argv.slice(2);
@@ -58,7 +59,8 @@ async function open(): Promise<void> {
   const instance = await storage.open({ id: 'n1' });
   const log = await instance.openLog('main');
   const tookMs = performance.now() - beganAt;
-  if (log.recovered.lastIndex !== entries) throw new Error(`the log ends at ${log.recovered.lastIndex}`);
+  if (log.recovered.lastIndex !== entries)
+    throw new Error(`the log has the wrong last index: ${log.recovered.lastIndex}`);
   const residentBytes = process.memoryUsage.rss() - before;
   const peakBytes = process.resourceUsage().maxRSS * 1024 - before;
   process.send?.({ tookMs, residentBytes, peakBytes } satisfies Opened);

@@ -1,4 +1,4 @@
-// How long a log takes to open, and how much memory it holds then, by its length.
+// Measures how long a log takes to open and how much memory it then uses, for several log lengths.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -8,7 +8,11 @@ import { row } from './table.ts';
 
 const COUNTS = [10_000, 100_000, 1_000_000, 10_000_000];
 
-/** Prints the section. @param entriesMax - longer logs are left out. */
+/**
+ * Runs the `opening` benchmark and prints its results.
+ *
+ * @param entriesMax - Logs with more entries than this are skipped.
+ */
 export async function benchOpening(scratch: string, entriesMax: number): Promise<void> {
   console.log(
     '\nOpening a log of one group, entries of 128 bytes, written in batches of 64, files in the page cache',
@@ -19,7 +23,7 @@ export async function benchOpening(scratch: string, entriesMax: number): Promise
       const directory = `${scratch}/opening`;
       await inProcess('write', directory, backend, entries);
       const opened = await inProcess('open', directory, backend, entries);
-      if (opened === null) throw new Error('the process that opened a log told nothing');
+      if (opened === null) throw new Error('the process that opened the log reported no result');
       const { tookMs, residentBytes, peakBytes } = opened;
       row(
         `${backend}, ${entries.toLocaleString('en')}`,
@@ -32,7 +36,7 @@ export async function benchOpening(scratch: string, entriesMax: number): Promise
   }
 }
 
-/** @returns what it told; one that writes tells nothing. */
+/** Runs a child process and returns its result. In `write` mode there is none, so this returns null. */
 async function inProcess(
   mode: 'write' | 'open',
   directory: string,
@@ -49,9 +53,9 @@ async function inProcess(
   child.on('message', (opened: Opened) => {
     told = opened;
   });
-  // What it told may come after its end, and comes before its channel closes.
+  // The result can arrive after the `exit` event, but always arrives before `disconnect`.
   const [[code]] = await Promise.all([once(child, 'exit'), once(child, 'disconnect')]);
-  if (code !== 0) throw new Error(`the process of the opening bench ended with code ${code}`);
+  if (code !== 0) throw new Error(`the child process of the opening benchmark exited with code ${code}`);
   return told;
 }
 

@@ -1,9 +1,12 @@
-/** Bytes of each command. */
+/** The size of each command. */
 export const COMMAND_BYTES = 256;
 
 const WORDS = ['please', 'leave', 'at', 'the', 'door', 'ring', 'twice', 'gift', 'fragile', 'call', 'before'];
 
-/** Commands as a program would send them: JSON, alike in form and different in content. The same in each run. */
+/**
+ * Returns realistic commands: JSON orders with the same structure and varying content. Every run gets the
+ * same ones.
+ */
 export function orderCommands(count: number): Uint8Array[] {
   const random = numbers(1);
   return Array.from({ length: count }, () => orderCommand(random));

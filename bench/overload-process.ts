@@ -1,4 +1,4 @@
-// One replica of the overload bench, in a process of its own; driven over IPC by its parent.
+// A child process that runs one replica for the `overload` benchmark. The parent controls it over IPC.
 import { Overloaded, RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
@@ -6,18 +6,18 @@ import { nodeClock } from '../src/doors/node-clock.ts';
 import { answersParent } from './child.ts';
 import type { OpenAsk } from './open-ask.ts';
 
-/** What the parent asks. */
+/** A request from the parent process. */
 export type Ask =
   | OpenAsk
-  /** What it does when `callers` wait for each answer. */
+  /** Measures the throughput with `callers` callers that each wait for a result before proposing again. */
   | { readonly kind: 'capacity'; readonly callers: number; readonly seconds: number }
-  /** So many per second, however long others wait. */
+  /** Proposes `perSecond` commands per second, without waiting for earlier proposals to finish. */
   | { readonly kind: 'burst'; readonly perSecond: number; readonly seconds: number }
-  /** The most memory it held since it was last asked. */
+  /** Asks for the peak resident memory since the previous `peak` request. */
   | { readonly kind: 'peak' }
   | { readonly kind: 'close' };
 
-/** What it is told. */
+/** A reply to the parent process. */
 export type Answer =
   | { readonly kind: 'role'; readonly leads: boolean }
   | { readonly kind: 'capacity'; readonly perSecond: number }
@@ -25,9 +25,9 @@ export type Answer =
       readonly kind: 'burst';
       readonly offered: number;
       readonly acknowledged: number;
-      /** By the bound that was met. */
+      /** The number of proposals refused with `Overloaded`, keyed by the limit that was reached. */
       readonly refused: Readonly<Record<string, number>>;
-      /** By the name of the error. */
+      /** The number of proposals that failed with any other error, keyed by error name. */
       readonly otherwise: Readonly<Record<string, number>>;
     }
   | { readonly kind: 'peak'; readonly rssBytes: number }
@@ -36,7 +36,7 @@ export type Answer =
 const VALUE = new Uint8Array(1024).fill(120);
 const LOOK_EVERY_MS = 20;
 const OFFER_EVERY_MS = 5;
-/** At most so much of the load is offered in one turn. */
+/** One event-loop turn proposes at most this many milliseconds' worth of the load. */
 const AT_ONCE_MS = 20;
 const clock = nodeClock();
 let node: RaftNode<Uint8Array, number, null, number> | null = null;
@@ -77,7 +77,7 @@ async function answer(ask: Ask): Promise<Answer> {
     const leader = await node.waitForLeader({ timeoutMs: 30_000 });
     return { kind: 'role', leads: leader.id === ask.id };
   }
-  if (node === null) throw new Error(`${ask.kind} before open`);
+  if (node === null) throw new Error(`received a ${ask.kind} request before open`);
   if (ask.kind === 'capacity') return capacity(node, ask);
   if (ask.kind === 'burst') return burst(node, ask);
   closing = true;
@@ -111,7 +111,7 @@ async function burst(
   const refused: Record<string, number> = {};
   const all = new Set<Promise<void>>();
   const offer = (): void => {
-    // A command of its own for each: what waits is really there.
+    // Copy the value for each proposal, so that pending commands really occupy memory.
     const outcome = leader.propose(new Uint8Array(VALUE)).then(
       () => {
         acknowledged += 1;
@@ -138,7 +138,8 @@ async function burst(
         resolve();
         return;
       }
-      // What this thread is too late for is not made up for: a caller that never lets go of it stops the replica, too.
+      // Skip the proposals that this thread is too late for. Catching up would hog the event loop and stall
+      // the replica too.
       const due = Math.floor((elapsedMs / 1000) * perSecond) - missed - offered;
       const now = Math.min(due, atOnceMax);
       missed += due - now;

@@ -1,4 +1,4 @@
-// What three replica processes hold in memory while ten times as much is asked of them as they can do.
+// Measures the memory of three replica processes under a load of ten times their capacity.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
@@ -13,7 +13,7 @@ const CALLERS = 256;
 const CAPACITY_SECONDS = 3;
 const TIMES = 10;
 
-/** Prints the section. The directory is made and emptied. */
+/** Runs the `overload` benchmark in a temporary directory under `scratch`, and prints its results. */
 export async function benchOverload(scratch: string, seconds: number): Promise<void> {
   await mkdir(scratch, { recursive: true });
   const directory = await mkdtemp(join(scratch, 'overload-'));
@@ -23,7 +23,7 @@ export async function benchOverload(scratch: string, seconds: number): Promise<v
   const ask = (child: (typeof children)[number], asked: Ask): Promise<Answer> =>
     asks<Ask, Answer>(child, asked);
   try {
-    console.log(`\nA burst of ${TIMES} times what three replica processes can do, commands of 1 KiB`);
+    console.log(`\nA burst of ${TIMES} times the capacity of three replica processes, commands of 1 KiB`);
     const roles = await Promise.all(
       children.map((child, i) =>
         ask(child, { kind: 'open', id: `n${i + 1}`, members, directory: join(directory, `n${i + 1}`) }),
@@ -31,15 +31,15 @@ export async function benchOverload(scratch: string, seconds: number): Promise<v
     );
     const leads = roles.findIndex((role) => role.kind === 'role' && role.leads);
     const leader = children[leads];
-    if (leader === undefined) throw new Error('no process leads');
+    if (leader === undefined) throw new Error('no replica process is the leader');
     const could = await ask(leader, { kind: 'capacity', callers: CALLERS, seconds: CAPACITY_SECONDS });
-    if (could.kind !== 'capacity') throw new Error('no capacity was told');
+    if (could.kind !== 'capacity') throw new Error('the leader did not report its capacity');
     row(`${CALLERS} callers`, `${Math.round(could.perSecond).toLocaleString('en')} proposals/s`);
 
     const before = await peaks(children, ask);
     const perSecond = Math.round(could.perSecond * TIMES);
     const told = await ask(leader, { kind: 'burst', perSecond, seconds });
-    if (told.kind !== 'burst') throw new Error('no outcome of the burst was told');
+    if (told.kind !== 'burst') throw new Error('the leader did not report the outcome of the burst');
     const after = await peaks(children, ask);
     const { offered, acknowledged, refused, otherwise } = told;
     row('offered', `${Math.round(offered / seconds).toLocaleString('en')}/s`);
@@ -48,11 +48,11 @@ export async function benchOverload(scratch: string, seconds: number): Promise<v
       row(`refused, ${reason}`, `${Math.round(count / seconds).toLocaleString('en')}/s`);
     }
     for (const [name, count] of Object.entries(otherwise))
-      row(`ended as ${name}`, count.toLocaleString('en'));
+      row(`failed with ${name}`, count.toLocaleString('en'));
     for (const [i, bytes] of after.entries()) {
       const name = i === leads ? 'leader' : 'follower';
       row(
-        `${name}, peak beyond before`,
+        `${name}, peak increase`,
         `${mebibytes(bytes - (before[i] ?? 0))} MiB`,
         `(${mebibytes(bytes)} MiB)`,
       );

@@ -1,4 +1,5 @@
-// Durable proposals by Kontiki and by C raft, each in turn, so that their ratio holds though a machine's speed drifts.
+// Compares durable proposals in Kontiki and C raft. The two are measured alternately, so that their ratio
+// stays valid when the machine's speed drifts.
 import { execFile } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,13 +14,16 @@ import { row } from './table.ts';
 
 const CALLERS = [1, 16, 64, 256];
 const SECONDS = 3;
-/** Two logs, and what C raft allocates ahead. */
+/**
+ * The free disk space needed for the logs of both implementations, including the space that C raft
+ * preallocates.
+ */
 const BYTES_FREE = 2e9;
 const run = promisify(execFile);
 
 type Peer = (directory: string) => Promise<Figures[]>;
 
-/** Prints the section; medians of so many rounds. */
+/** Runs the `peers` benchmark and prints the medians over `rounds` rounds. */
 export async function benchPeers(scratch: string, rounds: number): Promise<void> {
   console.log(`\nDurable proposals of 256 bytes, three processes each, medians of ${rounds} rounds`);
   await inScratchDirectory({ scratch, name: 'peers', bytesFree: BYTES_FREE }, async (directory) => {
@@ -28,7 +32,9 @@ export async function benchPeers(scratch: string, rounds: number): Promise<void>
       await build(program);
     } catch (error) {
       console.log(`  C raft cannot be built here: ${error instanceof Error ? error.message.trim() : error}`);
-      console.log('  Debian has what it needs: apt-get install gcc pkg-config libraft-dev libuv1-dev');
+      console.log(
+        '  On Debian, install the prerequisites: apt-get install gcc pkg-config libraft-dev libuv1-dev',
+      );
       return;
     }
     const [ours, theirs]: [Figures[][], Figures[][]] = [[], []];
@@ -37,8 +43,8 @@ export async function benchPeers(scratch: string, rounds: number): Promise<void>
       theirs.push(await measureCRaft(program)(join(directory, `c-raft-${round}`)));
     }
     row('', 'Kontiki', 'p99', 'C raft', 'p99', 'ratio');
-    for (const [place, callers] of CALLERS.entries())
-      print(callers, medianOf(ours, place), medianOf(theirs, place));
+    for (const [position, callers] of CALLERS.entries())
+      print(callers, medianOf(ours, position), medianOf(theirs, position));
   });
 }
 
@@ -53,7 +59,7 @@ const measureKontiki: Peer = async (directory) => {
   const measure = (callers: number, seconds: number): Promise<Figures> =>
     processes.measure(processes.leader, { operation: 'propose', callers, valueBytes: 256, seconds });
   try {
-    // What only one caller's commands run is compiled while there is one caller.
+    // Warm up with one caller as well, so that V8 also optimizes the code paths that only that load takes.
     for (const callers of [64, 1]) await measure(callers, WARM_SECONDS);
     const figures: Figures[] = [];
     for (const callers of CALLERS) figures.push(await measure(callers, SECONDS));
@@ -69,10 +75,10 @@ const measureCRaft =
   async (directory) => {
     const figures: Figures[] = [];
     for (const callers of CALLERS) {
-      const place = join(directory, String(callers));
-      await mkdir(place, { recursive: true });
+      const folder = join(directory, String(callers));
+      await mkdir(folder, { recursive: true });
       const ports = (await freePorts(3)).map(String);
-      const { stdout } = await run(program, [place, String(SECONDS), String(callers), ...ports], {
+      const { stdout } = await run(program, [folder, String(SECONDS), String(callers), ...ports], {
         timeout: 30_000,
       });
       figures.push(...parseFigures(stdout));

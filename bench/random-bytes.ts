@@ -1,6 +1,6 @@
 /**
- * Bytes that nothing compresses, the same in each run (xorshift, of 32 bits); they repeat after 17 GB. So they
- * cannot be made smaller by being stored twice, neither by a codec nor by the disk.
+ * A source of incompressible pseudo-random bytes (32-bit xorshift), identical in every run. The sequence only
+ * repeats after 17 GB, so neither a codec nor the disk can save space by deduplicating it.
  */
 export class RandomBytes {
   #word = 0x2545f491;

@@ -1,4 +1,5 @@
-// Reads on the leader and on a follower of three replica processes over TCP, callers inside those processes.
+// Measures reads on the leader and on a follower of three replica processes over TCP. The callers run inside
+// those processes.
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ReplicaProcesses } from './replica-processes.ts';
@@ -7,11 +8,11 @@ import { row } from './table.ts';
 const SECONDS = 3;
 const CALLERS = [1, 64, 256];
 
-/** Prints the section. The directory is made and emptied. */
+/** Runs the `reads` benchmark in a temporary directory under `scratch`, and prints its results. */
 export async function benchReads(scratch: string): Promise<void> {
   await mkdir(scratch, { recursive: true });
   const directory = await mkdtemp(join(scratch, 'reads-'));
-  console.log('\nReads, three replica processes over TCP, nothing written meanwhile');
+  console.log('\nReads, three replica processes over TCP, no concurrent writes');
   const processes = await ReplicaProcesses.open('files', directory);
   try {
     for (const where of ['leader', 'follower'] as const) {

@@ -1,4 +1,5 @@
-// One replica of the replication and read benches, in a process of its own; driven over IPC by its parent.
+// A child process that runs one replica for the `replication`, `reads`, `client` and `peers` benchmarks. The
+// parent controls it over IPC.
 import { RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
@@ -6,24 +7,24 @@ import { answersParent } from './child.ts';
 import { type LoadSettings, type Measured, measureLoad } from './load.ts';
 import type { OpenAsk } from './open-ask.ts';
 
-/** PEM texts, which travel to another process. */
+/** TLS credentials as PEM strings, so that they can be sent to another process. */
 export interface Certificate {
   readonly key: string;
   readonly cert: string;
   readonly ca: string;
 }
 
-/** What the parent asks. */
+/** A request from the parent process. */
 export type Ask =
   | (OpenAsk & {
       readonly backend: 'files' | 'level';
-      /** As texts, for it travels. */
+      /** The replica's TLS credentials. Without them it uses plain TCP. */
       readonly tls?: Certificate | undefined;
     })
   | ({ readonly kind: 'measure' } & LoadSettings)
   | { readonly kind: 'close' };
 
-/** What it is told. */
+/** A reply to the parent process. */
 export type Answer =
   | { readonly kind: 'role'; readonly leads: boolean }
   | Measured
@@ -58,7 +59,7 @@ async function answer(ask: Ask): Promise<Answer> {
     const leader = await node.waitForLeader({ timeoutMs: 30_000 });
     return { kind: 'role', leads: leader.id === ask.id };
   }
-  if (node === null) throw new Error(`${ask.kind} before open`);
+  if (node === null) throw new Error(`received a ${ask.kind} request before open`);
   if (ask.kind === 'measure') return measureLoad(node, ask);
   await node.close();
   return { kind: 'closed' };

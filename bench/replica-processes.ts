@@ -7,7 +7,7 @@ import { asks } from './child.ts';
 import type { LoadSettings, Measured } from './load.ts';
 import type { Answer, Ask, Certificate } from './replica-process.ts';
 
-/** Three replica processes over TCP, one of which leads. */
+/** A cluster of three replica processes over TCP, with an elected leader. */
 export class ReplicaProcesses {
   readonly leader: ChildProcess;
   readonly follower: ChildProcess;
@@ -26,7 +26,11 @@ export class ReplicaProcesses {
     this.follower = follower;
   }
 
-  /** @param certificates - by id; without them links are plain. */
+  /**
+   * Starts the processes and waits until they have a leader.
+   *
+   * @param certificates - The certificates by replica id. Without them, connections use plain TCP.
+   */
   static async open(
     backend: 'files' | 'level',
     directory: string,
@@ -54,7 +58,7 @@ export class ReplicaProcesses {
     };
     const leader = children.find(leads);
     const follower = children.find((child) => !leads(child));
-    if (leader === undefined || follower === undefined) throw new Error('no process leads');
+    if (leader === undefined || follower === undefined) throw new Error('no replica process is the leader');
     return new ReplicaProcesses(members, children, leader, follower);
   }
 
@@ -70,7 +74,7 @@ export class ReplicaProcesses {
     await Promise.all(ended);
   }
 
-  /** However far it came. */
+  /** Kills all replica processes, whatever state they are in. */
   kill(): void {
     for (const child of this.#children) child.kill('SIGKILL');
   }

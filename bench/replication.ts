@@ -1,4 +1,5 @@
-// Three replica processes over TCP with their logs on disk, callers inside the leader's process.
+// Measures durable proposals on three replica processes over TCP, with their logs on disk. The callers run
+// inside the leader's process.
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nodeClock } from '../src/doors/node-clock.ts';
@@ -11,7 +12,10 @@ const VALUE_BYTES = 256;
 const SECONDS = 3;
 const CALLERS = [1, 16, 64, 256];
 
-/** Prints the section. The directory is made and emptied; it must be on the disk that is to be measured. */
+/**
+ * Runs the `replication` benchmark in a temporary directory under `scratch`, which must be on the disk to
+ * measure.
+ */
 export async function benchReplication(scratch: string): Promise<void> {
   await mkdir(scratch, { recursive: true });
   const directory = await mkdtemp(join(scratch, 'replication-'));
@@ -22,7 +26,7 @@ export async function benchReplication(scratch: string): Promise<void> {
       'one file, append + sync',
       `${Math.round(1000 / floor)}/s`,
       `p50 ${floor.toFixed(3)} ms`,
-      '(nothing replicated)',
+      '(no replication)',
     );
     for (const backend of ['files', 'level'] as const)
       await benchBackend(backend, join(directory, backend), floor);
@@ -55,7 +59,10 @@ async function benchBackend(backend: 'files' | 'level', directory: string, floor
   }
 }
 
-/** Milliseconds of one append and sync, the median: what no durable proposal can be faster than. */
+/**
+ * Returns the median time of one append and sync, in milliseconds. No durable proposal can be faster than
+ * this.
+ */
 async function benchDisk(directory: string): Promise<number> {
   const clock = nodeClock();
   const file = await nodeDisk().open(join(directory, 'floor'), { create: true });

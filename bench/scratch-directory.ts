@@ -6,9 +6,10 @@ import { Guardian } from '../lab/world/processes/guardian.ts';
 const signals = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /**
- * A new directory below `scratch`, which is removed however `body` ends, and if this process is killed.
+ * Runs `body` with a new directory under `scratch`. The directory is removed when `body` resolves or rejects,
+ * and also if this process is killed.
  *
- * @throws Error when the disk has not as many bytes free, before anything is written.
+ * @throws Error if the disk has less than `bytesFree` bytes free. This is checked before anything is written.
  */
 export async function inScratchDirectory<T>(
   { scratch, name, bytesFree }: { scratch: string; name: string; bytesFree: number },
@@ -38,6 +39,6 @@ async function refuseWithoutSpace(directory: string, bytes: number): Promise<voi
   if (bavail * bsize >= bytes) return;
   const gigabytes = (count: number): string => (count / 1e9).toFixed(1);
   throw new Error(
-    `${directory} has ${gigabytes(bavail * bsize)} GB free, and ${gigabytes(bytes)} are needed`,
+    `${directory} has ${gigabytes(bavail * bsize)} GB free, but ${gigabytes(bytes)} GB are needed`,
   );
 }

@@ -1,4 +1,5 @@
-// How much simulated time a second of one core brings: 100 operations/s, every check on.
+// Measures how much virtual time the simulator covers per CPU second, at 100 operations/s with every checker
+// enabled.
 
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
@@ -10,12 +11,12 @@ import { row } from './table.ts';
 
 const SEEDS = [1, 2, 3, 4, 5];
 
-/** Prints the section. */
+/** Runs the `simulator` benchmark and prints its results. */
 export async function benchSimulator(): Promise<void> {
-  console.log('\nThe simulator: 100 operations/s, every checker on');
+  console.log('\nThe simulator: 100 operations/s, every checker enabled');
   const file = fileURLToPath(new URL('../../scenarios/baseline.yaml', import.meta.url));
   const scenario = parseScenario({ text: await readFile(file, 'utf8'), file });
-  // Until all of its code is compiled, which a search soon is.
+  // Warm up until V8 has optimized the code, as happens early in any fuzzing run.
   await measure(scenario);
   for (const replicas of [3, 5, 7, 9]) {
     const { speed, eventsPerSecond } = await measure({
@@ -30,7 +31,10 @@ export async function benchSimulator(): Promise<void> {
   }
 }
 
-/** Of the median run. By the time of the processor: whatever else the machine does counts less. */
+/**
+ * Runs the scenario once per seed and returns the median speed. The speed is based on CPU time, so that other
+ * work on the machine affects it less.
+ */
 async function measure(scenario: Scenario): Promise<{ speed: number; eventsPerSecond: number }> {
   const speeds: number[] = [];
   let eventsPerSecond = 0;

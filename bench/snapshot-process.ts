@@ -1,4 +1,4 @@
-// One replica of the snapshot bench, in a process of its own; driven over IPC by its parent.
+// A child process that runs one replica for the `snapshot` benchmark. The parent controls it over IPC.
 import { RaftNode, snapshotPolicy } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
@@ -6,7 +6,7 @@ import { nodeClock } from '../src/doors/node-clock.ts';
 import { answersParent } from './child.ts';
 import { GeneratedState } from './generated-state.ts';
 
-/** What the parent asks. */
+/** A request from the parent process. */
 export type Ask =
   | {
       readonly kind: 'open';
@@ -14,19 +14,19 @@ export type Ask =
       readonly address: string;
       readonly directory: string;
       readonly stateBytes: number;
-      /** null: it founds the cluster by itself. */
+      /** The member to join through, or null if this replica bootstraps the cluster alone. */
       readonly seed: { readonly id: string; readonly address: string } | null;
     }
-  /** Take a snapshot of the state. */
+  /** Takes a snapshot of the state. */
   | { readonly kind: 'snapshot' }
-  /** Admit a learner. */
+  /** Adds the replica `id` as a learner. */
   | { readonly kind: 'admit'; readonly id: string }
-  /** Wait until the state was restored from a snapshot. */
+  /** Waits until the state has been restored from a snapshot. */
   | { readonly kind: 'restored' }
   | { readonly kind: 'memory' }
   | { readonly kind: 'close' };
 
-/** What it is told. */
+/** A reply to the parent process. */
 export type Answer =
   | { readonly kind: 'done'; readonly ms: number }
   | { readonly kind: 'memory'; readonly rssBytes: number; readonly peakRssBytes: number };
@@ -56,7 +56,7 @@ async function carryOut(ask: Exclude<Ask, { kind: 'memory' }>): Promise<void> {
     node = await open(ask);
     return;
   }
-  if (node === null) throw new Error(`${ask.kind} before open`);
+  if (node === null) throw new Error(`received a ${ask.kind} request before open`);
   if (ask.kind === 'snapshot') {
     if ((await node.snapshot()) === null) throw new Error('there was nothing to take a snapshot of');
   } else if (ask.kind === 'admit') {
@@ -75,7 +75,8 @@ async function open(ask: Extract<Ask, { kind: 'open' }>): Promise<RaftNode<null,
     storage: fileStorage({ directory }),
     transport: tcpTransport({ listen: address }),
     stateMachine: new GeneratedState(ask.stateBytes, tellRestored),
-    // Nothing is kept behind a snapshot, so whoever joins needs it; and none is taken but when asked for.
+    // Take snapshots only on request. Keep no entries behind a snapshot, so that a joining replica needs the
+    // snapshot.
     snapshots: snapshotPolicy({ entries: Number.MAX_SAFE_INTEGER, keepEntries: 0 }),
     ...(seed === null ? { bootstrap: { members: [{ id, address }] } } : { join: { seeds: [seed] } }),
   });

@@ -1,4 +1,5 @@
-// A large snapshot on its way: written by one process, sent over TCP, stored and restored by another.
+// Measures the transfer of a large snapshot. One process writes it and sends it over TCP; another stores and
+// restores it.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
@@ -11,7 +12,10 @@ import { row } from './table.ts';
 
 const MIB = 1024 * 1024;
 
-/** Prints the section. Twice the size is written below `scratch`, and removed at the end. */
+/**
+ * Runs the `snapshot` benchmark. It writes twice the snapshot's size under `scratch`, and removes the data
+ * afterwards.
+ */
 export async function benchSnapshot(scratch: string, mebibytes: number): Promise<void> {
   await mkdir(scratch, { recursive: true });
   const directory = await mkdtemp(join(scratch, 'snapshot-'));
@@ -34,9 +38,9 @@ export async function benchSnapshot(scratch: string, mebibytes: number): Promise
     row('written', rate(mebibytes, writtenMs));
     const restored = learner.done({ kind: 'restored' });
     const admitted = leader.done({ kind: 'admit', id: 'n2' });
-    // One that fails ends the bench, whatever the other still waits for.
+    // Wait for the restore, but fail at once if the membership change fails.
     await Promise.race([restored, admitted.then(() => restored)]);
-    row('admitted until restored', rate(mebibytes, await restored));
+    row('transferred and restored', rate(mebibytes, await restored));
     await admitted;
 
     for (const [name, replica] of [
@@ -48,7 +52,7 @@ export async function benchSnapshot(scratch: string, mebibytes: number): Promise
         `memory of the ${name}`,
         `idle ${Math.round(idle / MIB)} MiB`,
         `peak ${Math.round(peak / MIB)} MiB`,
-        `${Math.round((peak - idle) / MIB)} MiB beyond`,
+        `${Math.round((peak - idle) / MIB)} MiB above idle`,
       );
     }
     await Promise.all([leader.close(), learner.close()]);
@@ -69,17 +73,17 @@ class ReplicaProcess {
     if (memory.kind === 'memory') this.#idleBytes = memory.rssBytes;
   }
 
-  /** Milliseconds it took, by the process's own clock. */
+  /** Sends a request and returns how many milliseconds it took, as measured by the child process. */
   async done(ask: Exclude<Ask, { kind: 'memory' }>): Promise<number> {
     const answer = await asks<Ask, Answer>(this.#child, ask);
-    if (answer.kind !== 'done') throw new Error(`expected to be told that ${ask.kind} is done`);
+    if (answer.kind !== 'done') throw new Error(`expected a "done" reply to the ${ask.kind} request`);
     return answer.ms;
   }
 
-  /** Resident bytes: after opening, and at most. */
+  /** Returns the resident memory in bytes, right after opening (`idle`) and at its peak. */
   async memory(): Promise<{ idle: number; peak: number }> {
     const answer = await asks<Ask, Answer>(this.#child, { kind: 'memory' });
-    if (answer.kind !== 'memory') throw new Error('expected to be told of memory');
+    if (answer.kind !== 'memory') throw new Error('expected a "memory" reply');
     return { idle: this.#idleBytes, peak: answer.peakRssBytes };
   }
 

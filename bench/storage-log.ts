@@ -1,6 +1,6 @@
 import type { LogFloor, LogStorage, WriteRequest } from '../src/storage/index.ts';
 
-/** The log of one group, written with commands of term 1. */
+/** A helper that writes command entries, all in term 1, directly to the log storage of one group. */
 export class StorageLog {
   readonly #log: LogStorage;
   readonly #commands: readonly Uint8Array[];
@@ -19,7 +19,10 @@ export class StorageLog {
     return begun;
   }
 
-  /** The next `count` commands; nothing of them is written yet. Requests are written in the order they were made. */
+  /**
+   * Builds a request for the next `count` commands, without writing it. Write requests in the order they were
+   * built.
+   */
   request(count: number): WriteRequest {
     const next = this.#lastIndex + 1;
     const { length } = this.#commands;
@@ -28,7 +31,7 @@ export class StorageLog {
     );
   }
 
-  /** These commands. */
+  /** Builds a request that appends the given commands, without writing it. */
   requestOf(commands: readonly Uint8Array[]): WriteRequest {
     const entries = commands.map((payload) => {
       this.#lastIndex += 1;
@@ -37,12 +40,12 @@ export class StorageLog {
     return { writeId: this.#nextId(), entries };
   }
 
-  /** A floor that moved on, which compacts the log. */
+  /** Builds a request that compacts the log by advancing its compaction point to `floor`. */
   requestFloor(floor: LogFloor): WriteRequest {
     return { writeId: this.#nextId(), entries: [], floor };
   }
 
-  /** Durable when it resolves. */
+  /** Writes the request and resolves once it is durable. */
   write(request: WriteRequest): Promise<void> {
     return this.#log.write(request);
   }

@@ -1,4 +1,5 @@
-// The log storage alone: backends, shards, codecs, and how close it comes to a file that is only appended to.
+// Measures the log storage alone: its backends, shards and codecs, and how it compares with appending to a
+// plain file.
 import * as fs from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -18,19 +19,27 @@ const GROUPS = 64;
 const SHARDS = [1, 2, 4] as const;
 const BACKENDS = ['files', 'level'] as const;
 const CODECS = ['none', 'gzip', 'zstd'] as const;
-/** What is compared takes turns, so that a busy moment of the machine falls on all of it. */
+/**
+ * The configurations take turns for this many rounds, so that a busy period on the machine affects all of
+ * them.
+ */
 const ROUNDS = 5;
 const TURN_MS = 120;
 const BATCHES = [1, 128] as const;
 const WRITES_A_TURN = 100;
 const PLAIN_ROUNDS = 21;
-/** Unmeasured: a new process takes ten times as long for its first thousand writes. */
+/**
+ * The number of unmeasured warm-up writes. The first thousand writes of a new process take ten times as long.
+ */
 const WARM_UP_WRITES = 1500;
 
 const clock = nodeClock();
 const commands = orderCommands(4096);
 
-/** Prints the section. The directory is made and emptied; it must be on the disk that is to be measured. */
+/**
+ * Runs the `storage` benchmark in a temporary directory under `scratch`, which must be on the disk to
+ * measure.
+ */
 export async function benchStorage(scratch: string): Promise<void> {
   await mkdir(scratch, { recursive: true });
   const directory = await mkdtemp(join(scratch, 'storage-'));
@@ -44,9 +53,9 @@ export async function benchStorage(scratch: string): Promise<void> {
   }
 }
 
-/** One writer; the file gets as many bytes a sync as the log does. */
+/** Compares the log with a plain file, using one writer. Both write the same number of bytes per sync. */
 async function benchPlain(directory: string, batch: number): Promise<void> {
-  console.log(`\n  The log against a file, append and fdatasync, batches of ${batch}: medians`);
+  console.log(`\n  Log versus plain file (append and fdatasync), batches of ${batch}: median time per write`);
   const fdatasync = promisify(fs.fdatasync);
   const instance = await fileStorage({ directory }).open({ id: 'n1' });
   const log = await StorageLog.begin(await instance.openLog('g'), commands);
@@ -69,7 +78,8 @@ async function benchPlain(directory: string, batch: number): Promise<void> {
       log: requests.map((request) => () => log.write(request)),
     };
     const medians = { plain: Number.NaN, log: Number.NaN };
-    // Each goes first in turn: what one leaves to the disk is at the expense of the other.
+    // Alternate which side goes first, because the disk work that one side leaves behind slows down the
+    // other.
     for (const side of round % 2 === 0 ? (['plain', 'log'] as const) : (['log', 'plain'] as const)) {
       const taken = await timesOf(tasks[side]);
       times[side].push(...taken);
@@ -81,7 +91,7 @@ async function benchPlain(directory: string, batch: number): Promise<void> {
   await instance.close();
   const us = (ms: number): string => `${Math.round(ms * 1000)} us`;
   row('plain', us(median(times.plain)));
-  row('log', us(median(times.log)), `${median(ratios).toFixed(2)} of plain`);
+  row('log', us(median(times.log)), `${median(ratios).toFixed(2)} of the plain file's speed`);
 }
 
 async function timesOf(tasks: readonly (() => Promise<void>)[]): Promise<number[]> {
@@ -103,7 +113,7 @@ interface Contender {
 async function benchShards(directory: string): Promise<void> {
   for (const groups of [GROUPS, 1]) {
     console.log(
-      `\n  ${groups} group${groups === 1 ? '' : 's'}: writes/s by callers; x: times files with 1 shard`,
+      `\n  ${groups} group${groups === 1 ? '' : 's'}: writes/s by number of callers; x is relative to "files, 1 shard"`,
     );
     const contenders: Contender[] = [];
     for (const backend of BACKENDS) {
@@ -130,9 +140,7 @@ async function benchShards(directory: string): Promise<void> {
 async function benchCodecs(directory: string, commandsAWrite: number): Promise<void> {
   const callers = 64;
   const what = commandsAWrite === 1 ? 'one command' : `${commandsAWrite} commands`;
-  console.log(
-    `\n  Codecs, one group, ${callers} callers with ${what} a write: writes/s, and bytes of the log`,
-  );
+  console.log(`\n  Codecs, one group, ${callers} callers with ${what} per write: writes/s and log size`);
   const work = nodeWork();
   const contenders: Contender[] = [];
   for (const codec of CODECS) {
@@ -149,9 +157,9 @@ async function benchCodecs(directory: string, commandsAWrite: number): Promise<v
     row(
       name,
       thousands(rate),
-      `${(rate / (measured[0] ?? Number.NaN)).toFixed(2)} of none`,
+      `${(rate / (measured[0] ?? Number.NaN)).toFixed(2)} of uncompressed`,
       `raw/stored ${(rawBytes / bytesWritten).toFixed(2)}`,
-      `${Math.round(bytesWritten / blocks / 1024)} KiB a block`,
+      `${Math.round(bytesWritten / blocks / 1024)} KiB per block`,
     );
     await instance.close();
   }
@@ -166,7 +174,7 @@ async function contender(name: string, instance: StorageInstance, groups: number
   return { name, instance, logs };
 }
 
-/** Writes a second of each, the median of its turns. */
+/** Returns the writes per second of each contender, as the median over `ROUNDS` rounds. */
 async function rates(
   contenders: readonly Contender[],
   callers: number,

@@ -1,4 +1,5 @@
-// The log storage under sustained writing, with compaction running: does it slow down, and how much disk does it take?
+// Measures the log storage under sustained writes with compaction running: whether it slows down, and how
+// much disk space it uses.
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -17,13 +18,13 @@ const MIB = 1024 * 1024;
 const COMMAND_BYTES = 256;
 const COMMANDS_A_WRITE = 16;
 const CALLERS = 64;
-/** As by the default policy of a node, and as it keeps behind a snapshot. */
+/** This value and `KEEP_ENTRIES` match the default snapshot policy of a node. */
 const SNAPSHOT_EACH_BYTES = 64 * MIB;
 const KEEP_ENTRIES = 1_000;
 const STATE_BYTES = MIB;
 const COMPACTIONS_MIN = 10;
 const LEVEL_GB = 2;
-/** One commit of the storage takes no more. */
+/** The bytes written to the plain file per sync. One commit of the storage writes at most this much. */
 const PLAIN_SYNC_BYTES = 256 * 1024;
 const PLAIN_BYTES = 512 * MIB;
 const LOOK_EACH_MS = 50;
@@ -31,16 +32,21 @@ const SPARE_BYTES = 2 * GB;
 
 const clock = nodeClock();
 
-/** Prints the section. @throws Error when the disk has no room for it all, or nothing was measured. */
+/**
+ * Runs the `sustained` benchmark and prints its results.
+ *
+ * @throws Error if the disk has too little free space, or if nothing was measured.
+ */
 export async function benchSustained(scratch: string, gigabytes: number): Promise<void> {
-  // Nothing of it is kept for long; but if compaction failed to free anything, the disk would have to hold it.
+  // Compaction should free the data quickly, but the disk must be able to hold all of it in case compaction
+  // fails.
   const bytesFree = gigabytes * GB + SPARE_BYTES;
   await inScratchDirectory({ scratch, name: 'sustained', bytesFree }, async (directory) => {
     console.log(
-      `\nSustained writing of ${gigabytes} GB, pseudo random commands of ${COMMAND_BYTES} bytes, ${CALLERS} callers with ` +
-        `${COMMANDS_A_WRITE} a write, on ${await fileSystemOf(directory)}.\n` +
-        `  A snapshot of ${mebibytes(STATE_BYTES)} MiB each ${mebibytes(SNAPSHOT_EACH_BYTES)} MiB of commands, then the floor ` +
-        `${KEEP_ENTRIES.toLocaleString('en')} entries behind it. MB/s: of commands`,
+      `\nSustained writing of ${gigabytes} GB, pseudo-random commands of ${COMMAND_BYTES} bytes, ${CALLERS} callers with ` +
+        `${COMMANDS_A_WRITE} commands per write, on ${await fileSystemOf(directory)}.\n` +
+        `  A snapshot of ${mebibytes(STATE_BYTES)} MiB every ${mebibytes(SNAPSHOT_EACH_BYTES)} MiB of commands, then compaction that keeps ` +
+        `${KEEP_ENTRIES.toLocaleString('en')} entries behind it. MB/s counts command bytes.`,
     );
     row('plain file, before', `${await plainRate(directory)} MB/s`, what);
     for (const backend of ['files', 'level'] as const) {
@@ -53,9 +59,11 @@ export async function benchSustained(scratch: string, gigabytes: number): Promis
   });
 }
 
-const what = `append and fdatasync of ${mebibytes(PLAIN_BYTES)} MiB, ${PLAIN_SYNC_BYTES / 1024} KiB a sync`;
+const what = `append and fdatasync of ${mebibytes(PLAIN_BYTES)} MiB, ${PLAIN_SYNC_BYTES / 1024} KiB per sync`;
 
-/** What the disk gives to one writer that does nothing else, in MB/s. */
+/**
+ * Returns the disk's throughput in MB/s for a single writer that only appends to a plain file and syncs it.
+ */
 async function plainRate(directory: string): Promise<number> {
   const fdatasync = promisify(fs.fdatasync);
   const path = join(directory, 'plain');
@@ -72,7 +80,7 @@ async function plainRate(directory: string): Promise<number> {
   return Math.round(rate);
 }
 
-/** One storage, written to until it has taken so many bytes of commands. */
+/** One run of the benchmark. It writes a given number of gigabytes of commands to one storage. */
 class Sustained {
   readonly #directory: string;
   readonly #gigabytes: number;
@@ -81,7 +89,7 @@ class Sustained {
   #commandBytes = 0;
   #snapshotAtBytes = 0;
   #compacting: Promise<void> | null = null;
-  /** The directory's size after each. */
+  /** The size of the directory in bytes after each compaction. */
   readonly #compacted: number[] = [];
   #largest = 0;
 
@@ -93,7 +101,9 @@ class Sustained {
   async measure(backend: 'files' | 'level'): Promise<void> {
     const instance = await fileStorage({ directory: this.#directory, backend }).open({ id: 'n1' });
     const log = await StorageLog.begin(await instance.openLog('main'), []);
-    console.log(`\n  ${backend}, ${this.#gigabytes} GB: by GB; the disk's size: the most in that GB`);
+    console.log(
+      `\n  ${backend}, ${this.#gigabytes} GB: one row per GB written; "disk" is the peak usage during that GB`,
+    );
     const looking = setInterval(() => this.#look(), LOOK_EACH_MS);
     const before = bytesWritten(this.#directory);
     const beganAt = clock.now();
@@ -124,7 +134,7 @@ class Sustained {
     this.#printAmplification(instance, before);
   }
 
-  /** Until so many bytes of commands are durable, in all. */
+  /** Writes commands until a total of `upToBytes` command bytes is durable. */
   async #write(log: StorageLog, snapshots: SnapshotStorage, upToBytes: number): Promise<void> {
     let begun = this.#commandBytes;
     const call = async (): Promise<void> => {
@@ -141,7 +151,7 @@ class Sustained {
         this.#compacting = this.#compact(log, snapshots).then(() => {
           this.#compacting = null;
         });
-        // One that failed stays, and is heard of at the end.
+        // A failed compaction stays in `#compacting`, and its error is thrown at the end of `measure`.
         this.#compacting.catch(() => {});
       }
     };
@@ -155,7 +165,10 @@ class Sustained {
     );
   }
 
-  /** As a node does: a snapshot of what is applied, beside the writing; once it is durable, the floor. */
+  /**
+   * Compacts as a node does: writes a snapshot while log writes continue, then advances the compaction point
+   * once the snapshot is durable.
+   */
   async #compact(log: StorageLog, snapshots: SnapshotStorage): Promise<void> {
     this.#snapshotAtBytes = this.#commandBytes;
     const at = { index: this.#lastIndex, term: 1, configuration: emptyConfiguration };
@@ -169,13 +182,17 @@ class Sustained {
     this.#largest = Math.max(this.#largest, bytesBelow(this.#directory));
   }
 
-  /** @throws Error when there are too few of them to say anything. */
+  /**
+   * Prints the directory size after each compaction.
+   *
+   * @throws Error if there were too few compactions for a meaningful result.
+   */
   #printSizes(): void {
     const sizes = this.#compacted;
-    if (sizes.length < COMPACTIONS_MIN) throw new Error(`the log was compacted ${sizes.length} times only`);
+    if (sizes.length < COMPACTIONS_MIN) throw new Error(`the log was compacted only ${sizes.length} times`);
     console.log(
-      `  The directory after each of ${sizes.length} compactions, MiB; to be kept are a snapshot of ` +
-        `${mebibytes(STATE_BYTES)} MiB, ${KEEP_ENTRIES.toLocaleString('en')} entries and what came since the snapshot was begun`,
+      `  Directory size in MiB after each of ${sizes.length} compactions. The live data is a snapshot of ` +
+        `${mebibytes(STATE_BYTES)} MiB, ${KEEP_ENTRIES.toLocaleString('en')} entries, and the entries written since the snapshot started.`,
     );
     for (let from = 0; from < sizes.length; from += COMPACTIONS_MIN) {
       const some = sizes.slice(from, from + COMPACTIONS_MIN);
@@ -187,32 +204,28 @@ class Sustained {
   #printAmplification(instance: StorageInstance, before: BytesWritten): void {
     const after = bytesWritten(this.#directory);
     const { bytesWritten: logBytes, blocks } = instance.stats();
-    console.log('  Bytes written, and times the bytes of the commands');
+    console.log('  Bytes written, and write amplification relative to the command bytes');
     const commands = this.#commandBytes;
     const line = (name: string, bytes: number | null, how: string): void => {
-      if (bytes === null) row(name, 'not told by this system');
+      if (bytes === null) row(name, 'not reported by this OS');
       else row(name, `${(bytes / GB).toFixed(3)} GB`, (bytes / commands).toFixed(3), ` ${how}`);
     };
-    line('commands', commands, 'their payloads');
-    line(
-      'log',
-      logBytes,
-      `blocks of ${Math.round(logBytes / blocks / 1024)} KiB, by the storage's own count`,
-    );
+    line('commands', commands, 'payloads only');
+    line('log', logBytes, `blocks of ${Math.round(logBytes / blocks / 1024)} KiB, as counted by the storage`);
     line(
       'all files',
       since(after.handedOver, before.handedOver),
-      'log, mark, floor, snapshots: wchar of /proc/self/io',
+      'log, durability watermark, compaction point, snapshots: wchar in /proc/self/io',
     );
     line(
       'to the page cache',
       since(after.dirtied, before.dirtied),
-      'whole pages made dirty: write_bytes of /proc/self/io',
+      'dirtied pages: write_bytes in /proc/self/io',
     );
     line(
       'to the device',
       since(after.device, before.device),
-      "sectors, the file system's own and other programs' included",
+      'sectors, including writes by the file system and other programs',
     );
   }
 }

@@ -1,4 +1,4 @@
-/** One line of a bench's report. */
+/** Prints one row of a benchmark's result table. */
 export function row(name: string, ...values: readonly string[]): void {
   console.log(`  ${name.padEnd(26)}${values.map((value) => value.padStart(12)).join('  ')}`);
 }

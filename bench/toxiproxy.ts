@@ -1,4 +1,5 @@
-// What a proxy without toxics costs: it runs in a process of its own, as it does for a cluster.
+// Measures the overhead of a proxy without toxics. The proxy runs in its own process, as it does for a
+// cluster.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -12,12 +13,12 @@ const MEGABYTES = 500;
 const ROUNDS = 4;
 const program = fileURLToPath(new URL('../lab/cli/kontiki.js', import.meta.url));
 
-/** Prints the section. */
+/** Runs the `toxiproxy` benchmark and prints its results. */
 export async function benchToxiproxy(): Promise<void> {
   console.log('\nToxiproxy, embedded, without toxics; client and server share a process');
   const server = createServer((socket) => {
     socket.setNoDelay();
-    // One byte is a question, and more is a load.
+    // Echo single bytes, which are latency probes. Discard longer chunks, which are throughput load.
     socket.on('data', (data) => {
       if (data.length === 1) socket.write(data);
     });
@@ -49,7 +50,7 @@ interface Measured {
 }
 
 async function openProxy(child: ChildProcess, port: number): Promise<number> {
-  if (child.stdout === null) throw new Error('the proxy says nothing');
+  if (child.stdout === null) throw new Error('the proxy process has no stdout');
   const [line] = (await once(createInterface(child.stdout), 'line')) as [string];
   const url = /http:\S+\d/.exec(line)?.[0];
   const answer = await fetch(`${url}/proxies`, {

@@ -1,4 +1,5 @@
-// Three cores in one thread, with nothing between them: every write is durable at once.
+// Three Raft cores in one thread, with no network or disk. Messages are delivered directly and every write is
+// durable at once.
 
 import type { Index } from '../src/raft/log/entry.ts';
 import type { Configuration } from '../src/raft/membership/configuration.ts';
@@ -7,7 +8,9 @@ import { Raft } from '../src/raft/raft.ts';
 
 const IDS = ['n1', 'n2', 'n3'];
 
-/** How often each core is told of a snapshot, and how much of its log it keeps behind it. */
+/**
+ * How many entries each core applies between simulated snapshots, and how many it keeps behind a snapshot.
+ */
 export interface Compaction {
   readonly everyEntries: number;
   readonly keepEntries: number;
@@ -49,7 +52,7 @@ export class Trio {
           snapshot: null,
           appliedIndex: 0,
         },
-        // Different and fixed waits: n1 always campaigns first.
+        // Give each core a different, deterministic election timeout, so that n1 always campaigns first.
         { integer: (from, to) => Math.min(to - 1, from + 200 * IDS.indexOf(id) + (draw++ % 2)) },
       );
       this.cores.set(id, core);
@@ -64,10 +67,10 @@ export class Trio {
       for (const core of this.cores.values()) core.tick(this.now);
       this.pump();
     }
-    throw new Error('the bench elected no leader');
+    throw new Error('the three cores did not elect a leader');
   }
 
-  /** Until no core wants anything any more. */
+  /** Executes the effects of all cores until none of them produces any more. */
   pump(): void {
     for (let busy = true; busy; ) {
       busy = false;
@@ -79,7 +82,9 @@ export class Trio {
           else if (effect.kind === 'write') core.persisted(this.now, effect.writeId);
           else if (effect.kind === 'apply') this.#applied(core, effect.to);
           else if (effect.kind === 'load')
-            throw new Error('an entry left the cache: the bench would measure loads');
+            throw new Error(
+              'an entry was evicted from the cache, so the benchmark would measure loading entries from storage',
+            );
         }
       }
     }
@@ -89,7 +94,8 @@ export class Trio {
     core.applied(this.now, to);
     if (this.#compaction === null) return;
     const { everyEntries, keepEntries } = this.#compaction;
-    // At multiples, as the default policy does; ranges are applied whole here, so it may be a little later.
+    // Take a snapshot at each multiple of `everyEntries`, as the default policy does. Ranges are applied in
+    // one piece here, so the snapshot can be slightly later.
     const taken = Math.floor((core.state.snapshot?.index ?? 0) / everyEntries);
     if (Math.floor(to / everyEntries) === taken) return;
     const meta = {

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * Runs a section, and says for how much of it the host of a virtual machine let its processors wait. That slows most what sleeps and is
- * woken often, so ratios move with it too. Only Linux tells.
+ * Runs a benchmark section and prints the CPU steal time: the share of time in which the hypervisor kept this
+ * virtual machine's CPUs waiting. Steal time hurts most in code that often sleeps and wakes, so it also skews
+ * ratios. Only Linux reports it.
  */
 export async function tellingWithheldTime(section: () => void | Promise<void>): Promise<void> {
   const before = readTicks();
@@ -10,7 +11,7 @@ export async function tellingWithheldTime(section: () => void | Promise<void>): 
   const after = readTicks();
   if (before === null || after === null || after.withheld === before.withheld) return;
   const percent = (100 * (after.withheld - before.withheld)) / (after.all - before.all);
-  console.log(`  This machine's host withheld ${percent.toFixed(1)}% of the processors' time.`);
+  console.log(`  CPU steal time: the hypervisor withheld ${percent.toFixed(1)}% of this machine's CPU time.`);
 }
 
 function readTicks(): { readonly all: number; readonly withheld: number } | null {

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Every write goes to the next replica in turn, whoever leads: two of three are handed to the leader. On the way requests
-# and answers are lost, doubled and overtake each other, so that the same request is asked for again and again, and still is
-# proposed once. Leaders are cut off, paused and killed with requests under way: who asked a leader that is gone does not
-# know what became of the command, and who had not asked yet waits for the next one. A follower that the leader cannot
-# hear, or that cannot hear the leader, has nobody to hand anything to, and its clients go elsewhere. One that is
-# restarted has forgotten what it asked, and its first request must not be taken for one of before.
+# Writes go to each replica in turn, so most must be forwarded to the leader. Forwarded requests and responses
+# are lost, duplicated and reordered, so a request is often resent, but it must be proposed only once. Leaders
+# are partitioned, paused and killed with requests in flight. A request already sent to the lost leader has an
+# unknown outcome; one not yet sent waits for the next leader. A follower whose link to the leader is down in
+# either direction cannot forward, so its clients try other replicas. A restarted follower has lost track of
+# its requests, and its first new request must not be mistaken for an old one.
 name: any-replica
-description: Clients write at any replica, which hands their commands to the leader, while leaders and links come and go.
+description: Clients write to any replica, which forwards their commands to the leader, while leaders and links fail.
 
 cluster:
   replicas: 5

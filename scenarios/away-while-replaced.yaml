@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# While one member is down, both others are replaced: when it comes back, everybody that it knows is gone. The new leader looks
-# for it, and is heard; but only the leader's own word says where to answer.
+# Both other members are replaced while n3 is down, so every member that n3 knows is gone when it restarts.
+# The new leader contacts n3, which can learn the address to reply to only from the leader itself.
 name: away-while-replaced
-description: A member comes back to a cluster of which it knows nobody any more.
+description: A member restarts after all the members it knew have been replaced.
 
 cluster:
   replicas: 3

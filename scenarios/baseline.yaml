@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The fault-free run that all others are measured against. Three replicas, one leader, nothing goes wrong:
-# whatever is slow or unavailable here is so by nature, and not because of a fault.
+# The fault-free run that the other scenarios are compared with. It has three replicas and one leader. Any
+# latency or unavailability seen here is inherent, not caused by a fault.
 name: baseline
-description: Nothing fails, so one leader serves the whole run.
+description: No faults are injected, so one leader serves the entire run.
 
 cluster:
   replicas: 3
@@ -15,6 +15,6 @@ workload:
 duration: 30s
 
 expect:
-  # Even without faults the lab must see operations pass all the time.
+  # Even without faults, the lab checks that operations keep succeeding.
   unavailable-at-most: 500ms
   recovery-within: 2s

@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Bits rot on the disk of one replica, then of two of five at once, while clients write: some of the blocks of their logs,
-# which were acknowledged, are not there any more when the replicas open them again. They say so, vote by what they had
-# promised and not by what they hold, lead nobody, and get what is missing from the others. Once a replica is hit while
-# it is down, and once the leader, which finds out when it is back. At last they rot where nobody stops and nothing is
-# read: a scrub finds it.
+# Bit rot corrupts acknowledged log blocks on one replica, then on two of five at once, while clients write. A
+# replica detects the damage when it reopens its log. It reports the damage, votes according to what it had
+# acknowledged rather than what it still holds, does not lead, and fetches the missing entries from the others.
+# One disk rots while its replica is down, and one on the leader, which notices after a restart. The last rot
+# hits replicas that neither restart nor read the affected blocks, so a background scrub must find it.
 name: bit-rot
-description: Acknowledged entries rot on one disk and on a minority of disks, and come back from the other replicas.
+description: Bit rot corrupts acknowledged entries on one disk, then on a minority; the other replicas repair them.
 
 cluster:
   replicas: 5

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Two halves lose sight of each other, and one replica still sees both; it stays so until the end. Whoever leads
-# sees a quorum: its own half and the bridge. The other half hears no leader and would elect one through the
-# bridge, which deposes the first, whose half then does the same, and so on for ever. PreVote ends that: the
-# bridge hears a leader and grants nobody else. Then whoever leads stands still, and one that can serve has to
-# emerge while the network stays as it is; and the bridge itself loses its power, without which neither half has a
-# quorum and nothing may be decided.
+# The cluster splits into two halves for the rest of the run, and only one replica, the bridge, reaches both.
+# The leader has a quorum: its own half plus the bridge. Without PreVote, the other half would elect a leader
+# through the bridge and depose the first, whose half would then do the same, forever. With PreVote, the
+# bridge refuses other candidates while it is in contact with a leader. Next the leader is paused, and a
+# working leader must emerge on the same network. Finally the bridge loses power. Neither half has a quorum
+# without it, so nothing may be committed.
 name: bridge
-description: Two halves see each other only through one replica, to the end; one leader emerges and stays.
+description: A lasting partition leaves two halves connected only through one replica; a stable leader emerges.
 
 cluster:
   replicas: 5
@@ -31,6 +31,6 @@ timeline:
 
 expect:
   settles-within: 5s
-  # The bridge may be the leader that stands still.
+  # The paused leader may be the bridge itself.
   unavailable-at-most: 14s
   recovery-within: 5s

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# An operator who never rests, over state machines that take their time: leaders hand over, metadata changes, members come and
-# go as chance has it, while clients read at every replica. In between leaders are lost with a hundred writes under way, so that
-# logs diverge, one just as it was elected, and one replica in the moment in which it has stored a snapshot.
+# An operator keeps transferring leadership, updating metadata and making random membership changes, while
+# clients read at every replica and the state machines apply slowly. In between, leaders fail with a hundred
+# writes in flight, so that logs diverge, and one leader loses power just as it is elected.
 name: busy-operator
-description: Hand-overs, changes by chance and bursts of writes, over slow state machines.
+description: Leadership transfers, random membership changes and write bursts, with slow state machines.
 
 cluster:
   replicas: 3
@@ -16,7 +16,7 @@ workload:
   clients: 5
   operations-per-second: 40
   reads-at: each
-  # Nobody writes when the first of the leaders is lost.
+  # No client is writing when the first leader crashes.
   quiet: {at: 4s, for: 3s}
 
 duration: 44s

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Two replicas, so that every decision needs both. A clock jumps forwards by more than an election timeout:
-# heartbeats seem overdue though the leader is well. Ten seconds later it jumps back: timeouts that were
-# nearly over seem far away again. Then the same in the other order; first on the follower, then on whoever leads.
-# A jump may cost an election; it must never make two leaders in one term, nor an old value be read.
+# With two replicas, every decision needs both. A clock jumps forwards by more than an election timeout, so
+# heartbeats look overdue although the leader is healthy. Ten seconds later it jumps back, which delays
+# timeouts that were about to expire. The jumps are then repeated in the opposite order, first on the follower
+# and then on the leader. A jump may cause an election, but never two leaders in one term or a stale read.
 name: clock-skew
-description: Clock offsets of 600 ms, forwards and backwards, 10 s each, on one of two replicas.
+description: The clock of one of two replicas jumps 600 ms forwards or backwards, for 10 s at a time.
 
 cluster:
   replicas: 2
@@ -33,6 +33,6 @@ timeline:
     clock: {on: leader, offset: -600ms}
 
 expect:
-  # A silent minimum timeout after the jump, then an election or two with timeouts of up to 1 s.
+  # Allows for the minimum election timeout after a jump, plus one or two elections with timeouts of up to 1 s.
   unavailable-at-most: 4s
   recovery-within: 5s

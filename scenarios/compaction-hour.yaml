@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# One hour of constant load, with a snapshot every 120 entries: about thirty of them on each replica. Logs must
-# not grow with the run, nor disks: what a snapshot covers is given up in memory and on disk. Every ten minutes
-# somebody is restarted, with and without a power cut, and begins from a snapshot and the rest of the log.
+# One hour of constant load with a snapshot every 120 entries, about thirty per replica. Log length and disk
+# usage must not grow over time: entries covered by a snapshot are discarded from memory and disk. Every ten
+# minutes replicas crash, with or without power loss, and recover from a snapshot plus the rest of the log.
 #
 # The load is low and the timeouts are long only to make an hour cheap to simulate.
 name: compaction-hour
-description: A virtual hour under constant load, in which no log and no disk outgrows its bound.
+description: One virtual hour of constant load, during which log length and disk usage stay bounded.
 
 cluster:
   replicas: 3
@@ -35,14 +35,14 @@ timeline:
   - at: 40m
     for: 5s
     crash: {on: all, power: true}
-  # Longer than the log is kept: it comes back by a snapshot.
+  # The partition outlasts the retained log, so the follower must catch up from a snapshot.
   - at: 50m
     for: 5m
     partition: one follower
 
 expect:
   log-at-most: 180
-  # Two snapshots while one makes place for the next (64 KiB is the smallest), and segments of the log.
+  # Space for the old and the new snapshot at once (at least 64 KiB each), plus the log segments.
   disk-at-most: 288KiB
   unavailable-at-most: 30s
   recovery-within: 30s

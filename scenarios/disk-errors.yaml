@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The disks answer with EIO, now here, now there: writes, syncs and reads fail, once or several times, on the leader
-# and on followers in turn. The cache is empty, so that entries are really read from disk. What a failed operation left
-# behind is unknown: whoever is struck opens its storage anew and goes on from what is really there, a leader as a
-# follower, and the two others serve meanwhile.
+# Disk writes, syncs and reads fail with EIO, once or several times in a row, on the leader and on followers
+# in turn. The entry cache is disabled so that entries really are read from disk. After a failed operation the
+# disk's contents are unknown, so the affected replica reopens its storage and continues from what it finds.
+# An affected leader becomes a follower, and the other two replicas keep serving meanwhile.
 name: disk-errors
-description: Reads, writes and syncs fail on the leader and on followers in turn, and nothing is lost.
+description: Disk reads, writes and syncs fail on the leader and on followers in turn, and no data is lost.
 
 cluster:
   replicas: 3

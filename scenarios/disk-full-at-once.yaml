@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Disks are full from one moment to the next, with no time to step aside: a follower's, which is then the leader's
-# business only in that it gets its entries later; the leader's, which steps down and lets one lead that can write; and
-# at last all of them at once, so that writes are refused and nothing is acknowledged. Each time there is room again, the
-# replica opens its storage anew, goes on from what is really there, and catches up, whatever the write that did not fit
-# has left behind.
+# Disks fill up instantly, so replicas have no time to stop accepting entries first. A follower's disk fills
+# first, which only delays replication to it. Then the leader's disk fills, and it steps down in favour of a
+# replica that can write. Finally all disks fill, so writes are refused and nothing is acknowledged. Whenever
+# space is freed, the replica reopens its storage, continues from what is on disk and catches up, regardless
+# of what the failed write left behind.
 name: disk-full-at-once
-description: Disks are full at once on one replica, on the leader and on all, and writes go on once there is room again.
+description: Disks fill up without warning on a follower, the leader, then all replicas; writes resume once space is free.
 
 cluster:
   replicas: 3

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Disks have less room left than is kept in reserve: a follower's, which is then the leader's business only in that it
-# gets its entries later; the leader's, which hands over to one that has room; and at last all of them at once, so that
-# proposals are refused, reads are answered, and nobody leads in place of the one who does. Nobody's write fails: each
-# steps aside before its disk is full, and takes part again, with all that it had, once there is room.
+# Free disk space drops below the reserve. On a follower, this only delays replication to it. The leader
+# transfers leadership to a replica that has space. When all disks are low, proposals are refused, reads are
+# still served, and the leader does not change. No disk write fails: each replica stops accepting entries
+# before its disk is full, and resumes with all its data once space is free.
 name: disk-full
-description: Disks run full on one replica, on the leader and on all; each steps aside before a write fails.
+description: Disks run low on a follower, the leader, then all replicas; each stops accepting entries before a write fails.
 
 cluster:
   replicas: 3
@@ -14,12 +14,12 @@ cluster:
 workload:
   clients: 8
   operations-per-second: 50
-  # A client tries again until then what is refused.
+  # A client retries a refused operation until this timeout.
   timeout: 1s
 
 duration: 66s
 
-# As long that a replica which took all that is written meanwhile would take more than a quarter of the reserve.
+# The first two faults last long enough that a replica that kept accepting entries would use over a quarter of the reserve.
 timeline:
   - at: 4s
     for: 16s

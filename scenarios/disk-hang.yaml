@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The leader's disk hangs: nothing that is asked of it is answered, and nothing fails. Its heartbeats go out as
-# before, so nobody else would campaign, for ever. It notices, hands over to a follower that made something durable
-# meanwhile, and stays away from campaigns until its disk answers. Then the disks of both others hang: the leader has
-# nobody to hand over to, and nothing is acknowledged that is not durable on two. At last all are slow, most of a second
-# for a write: that is bearable, nobody hands over, and clients are served.
+# The leader's disk hangs: operations neither complete nor fail. Its heartbeats continue, so no follower would
+# ever campaign. The leader detects the stall, transfers leadership to a follower that has persisted something
+# meanwhile, and does not campaign until its disk responds. Then both followers' disks hang: the leader has no
+# transfer target, and must not acknowledge anything that is not durable on two replicas. Finally all disks are
+# slow, taking most of a second per write. That is tolerable, so leadership does not move and clients are served.
 name: disk-hang
-description: A leader whose disk hangs hands over to one whose disk answers; slow disks everywhere are lived with.
+description: A leader whose disk hangs transfers leadership to a healthy replica; uniformly slow disks are tolerated.
 
 cluster:
   replicas: 3

@@ -1,15 +1,15 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Every client writes in a session, and sends a write again, under its sequence and at one replica after the
-# other, until an answer arrives; a tenth of the answers never do. Messages are lost and doubled all the time, and
-# leaders are cut off, killed and stopped with writes in their logs that may or may not be committed: who retries
-# does not know what became of the first attempt. A follower is away until the others have forgotten the log it lacks: it gets the table of
-# sessions with a snapshot. Then it is the only one with whom a majority is left: whoever leads, the retries are
-# answered from that table, or by it. At last all lose their power at once.
+# Every client writes in a session and retries each write with the same sequence number, at one replica after
+# another, until it gets a response. A tenth of the responses are lost, and messages are lost and duplicated
+# throughout. Leaders are partitioned, killed and paused with writes in their logs that may or may not be
+# committed, so a retrying client does not know the outcome of its first attempt. One follower is partitioned
+# until the entries it lacks are compacted, so it gets the session table in a snapshot. It is then needed for
+# every majority, so its restored table must handle retries correctly. Finally all lose power.
 #
-# The client waits less than an election takes, so that it does retry.
+# The client timeout is shorter than an election, so that clients do retry.
 name: exactly-once
-description: Writes that are retried until they are answered take effect once, whoever leads and whatever it restored.
+description: Retried writes take effect exactly once, across leader changes and snapshot restores.
 
 cluster:
   replicas: 3
@@ -35,7 +35,7 @@ timeline:
   - at: 3s
     for: 2s
     pause: leader
-  # n3 is back, and needs a snapshot of the table; with one of the others gone it is needed for every decision.
+  # n3 has reconnected and needs a snapshot with the session table. With another replica down, every commit needs n3.
   - at: 12s
     for: 6s
     crash: n1

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# A cluster of one becomes one of three, then of five, and shrinks back to one, under load. The step from one to
-# more is where the only voter must not go on deciding alone, the step from two to one where the leaver's vote is
-# still needed to let it go (joint consensus asks both majorities). Along the way a learner is taken in,
-# promoted and demoted again, and a follower crashes in the middle of a change.
+# The cluster grows from one replica to three, then five, and shrinks back to one, under load. When it grows
+# from one, the only voter must stop committing alone. When it shrinks from two to one, the leaving member's
+# vote is still needed for its own removal, because joint consensus requires both majorities. Along the way a
+# learner is added and promoted, a voter is demoted, and a follower crashes during the changes.
 name: grow-and-shrink
-description: One replica grows to five and back to one, by joint consensus, under load.
+description: The cluster grows from one replica to five and shrinks back to one, by joint consensus, under load.
 
 cluster:
   replicas: 1
@@ -34,7 +34,7 @@ timeline:
     membership: {remove: [n4, n5]}
   - at: 19s
     membership: {remove: n3}
-  # Two to one.
+  # Shrink from two voters to one.
   - at: 23s
     membership: {remove: n2}
 

@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# What the declared bound is for. The replicas were told that clocks drift apart by 10% at most; then the leader's runs
-# at a fifth of the true speed, and it is cut off. It takes its lease for valid for five times as long as the others
-# keep their promise: they elect another, which takes writes, and the old leader answers reads with
-# what was. The run must find such a stale read, and say whose clock is to blame. Nothing that was acknowledged is
-# lost even so: only reads stand on clocks.
+# This shows why the clock drift bound matters. The replicas are configured for at most 10% drift, but the
+# leader's clock runs at a fifth of real speed while the leader is partitioned. It considers its lease valid
+# for five times as long as the followers withhold their votes. They elect a new leader, which accepts writes,
+# while the old leader serves stale reads. The run must detect such a read and name the faulty clock. Even so,
+# no acknowledged write is lost, because only reads depend on clocks.
 name: lease-beyond-drift
-description: A clock far outside the declared drift makes a lease read stale; the lab finds it and says why.
+description: A clock far outside the declared drift bound causes a stale lease read, which the lab detects and explains.
 
 cluster:
   replicas: 3
@@ -15,7 +15,7 @@ cluster:
   clock-drift: 10%
 
 workload:
-  # Many slow clients: some go on reading where they are, while others have found the new leader.
+  # Use many slow clients, so that some keep reading from the old leader after others have found the new one.
   clients: 40
   operations-per-second: 60
   keys: 2

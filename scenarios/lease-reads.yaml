@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Reads by a lease: a leader that a quorum has just promised not to vote against answers without asking anybody. The
-# promise is measured by two clocks, so it stands on a declared bound: here 10%. All through this run the clocks use
-# the bound up, the leader's slow while the others' are fast; the leader is cut off, stands still for longer
-# than its lease, its clock jumps both ways, and it crashes. Every read must still be linearizable.
+# With lease reads, a leader serves reads without contacting its followers while a quorum has agreed not to vote for
+# another candidate. That period is measured on different clocks, so it relies on a declared drift bound, here 10%.
+# For most of the run one clock is slow and another fast, using up the bound. The leader is partitioned, is paused
+# for longer than its lease, has its clock jump both ways, and crashes. Every read must still be linearizable.
 name: lease-reads
-description: Lease reads while clocks drift within the declared 10%; every read stays linearizable.
+description: Lease reads stay linearizable while clocks drift within the declared 10% bound.
 
 cluster:
   replicas: 3

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Disks lose what must never be guessed: both copies of term and vote, first of one replica, then of a minority of two,
-# and the identity of another. Each comes back as another server under its id, with what it was put aside, is let in by the
-# leader, and holds what was acknowledged. Before and in between the databases of one, and of a minority with the leader, do
-# not open any more: those replicas stay who they are, and have lost the tails of their logs.
+# Disks lose state that must never be guessed: both copies of the term and vote, on one replica and then on two, and
+# later one replica's identity. Each affected replica quarantines its storage, rejoins under its id as a new server, is
+# admitted by the leader, and regains all acknowledged entries. In other steps the log databases of one replica, then of
+# a minority including the leader, fail to open. Those replicas keep their identity but lose the tails of their logs.
 name: lost-hard-state
-description: Hard states, an identity and whole databases are lost on a minority of disks, and nothing that was acknowledged.
+description: A minority of disks lose hard state, identity or entire databases, and no acknowledged write is lost.
 
 cluster:
   replicas: 5
@@ -39,7 +39,7 @@ timeline:
     crash: [n1, n5]
   - at: 28s
     disk: {on: [n1, n5], rot: blocks, places: all}
-  # While it runs: it finds out when it starts again.
+  # The damage happens while n5 is running, so n5 only notices it after restarting.
   - at: 39s
     disk: {on: n5, rot: identity, places: all}
   - at: 40s

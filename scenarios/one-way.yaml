@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Links that carry one way only. A leader that can send but hears nothing would keep everybody quiet and commit
-# nothing; it has to step down by itself (CheckQuorum), and never lead again. One that hears but cannot send is
-# replaced, and follows. A follower that its leader cannot reach, but that reaches everybody, must not depose
-# it; and one that hears its leader but cannot answer is of no use, and does no harm. The last two stay until the end.
+# Links fail in one direction only. A leader that can send but not receive would suppress elections while committing nothing,
+# so it must step down (CheckQuorum) and not be re-elected. A leader that can receive but not send is replaced and becomes a
+# follower. A follower that reaches all replicas but receives nothing from the leader must not depose it. A follower that
+# receives from the leader but cannot reply is useless but harmless. The last two faults last until the end of the run.
 name: one-way
-description: Links fail in one direction, two of them to the end; whoever can serve leads and stays.
+description: Links fail in one direction, two of them permanently; a replica that can serve becomes the stable leader.
 
 cluster:
   replicas: 5

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Every client is a process of its own with the code of kontiki/client, and was told of n1, n2 and n3 alone. Each stands beside a
-# machine, and is cut off with it, so some see another leader than others do, or none. Leaders are killed, paused, cut off and made
-# deaf with commands under way; a client that lost its connection does not know what became of them, and sends them again in its
-# session. Meanwhile the cluster goes elsewhere: the leader comes back at another address, and all three members are replaced
-# one after another, so that at the end nobody is left whom a client knew at the beginning. Then all lose their power at once, which
-# ends no connection: a client notices after 8 s at the latest.
+# Every client is a separate process that runs kontiki/client and is configured with only n1, n2 and n3. Each client
+# is located next to one machine and is partitioned along with it, so clients may see different leaders, or none.
+# Leaders are killed, paused and partitioned (fully, or inbound only) with commands in flight. A client that loses
+# its connection does not know the outcome of those commands and resends them in its session. Meanwhile the leader
+# restarts at a new address and all three members are replaced in turn, so none of the originally configured members
+# remains. Finally all replicas lose power at once. That closes no connection, so a client takes up to 8 s to notice.
 name: outside-clients
-description: Clients that are no members find the cluster wherever it goes, and what they send again takes effect once.
+description: External clients keep finding the cluster as its members change, and their retries take effect exactly once.
 
 cluster:
   replicas: 3

@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Small limits and slow links make a cluster of some hundred writes a second. For four seconds ten times as much is
-# asked, by clients who come however long others wait, while one follower's disk and links are slow. Nothing may
-# grow: not what waits to be committed, not what waits for a disk, not the windows to followers. So most of it
-# is refused, at once and with a reason, a part is acknowledged and never lost, and when it is over clients are
-# served as before. Meanwhile another disk hangs: whoever it belongs to holds no more than its limits either.
+# Small limits and slow links cap the cluster at a few hundred writes per second. For four seconds, open-loop
+# clients offer ten times that, while one follower has a slow disk and slow links. Uncommitted entries, the
+# disk backlog and the replication windows must all stay bounded. Most requests are therefore refused at once
+# with a reason, the acknowledged ones are never lost, and normal service resumes afterwards. Later a
+# follower's disk hangs, and that replica must stay within its memory limits too.
 name: overload
-description: Ten times what the cluster can do, with a slow follower and a disk that hangs; memory stays bounded.
+description: Memory stays bounded under ten times the cluster's capacity, with a slow follower and a hung disk.
 
 cluster:
   replicas: 3
@@ -26,7 +26,7 @@ network: {latency: 30ms..50ms}
 workload:
   clients: 5
   operations-per-second: 20
-  # Few operations on many keys: what is checked is not the order of conflicts here.
+  # Spread the operations over many keys, because this scenario is not about ordering conflicting operations.
   keys: 500
   mix: {read: 1, write: 9}
   overload: {at: 5s, for: 4s, operations-per-second: 5000}

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The leader is cut off for 30 seconds. The two others hear no heartbeats, and one of them wins an election.
-# The old leader goes on believing for a moment: whatever it is offered now must never be acknowledged,
-# since it reaches no quorum, and it steps down by itself (CheckQuorum). When the network heals it finds a
-# higher term, drops what only it holds, and follows.
+# The leader is partitioned for 30 seconds. The two followers receive no heartbeats, and one of them wins an
+# election. The old leader briefly still acts as leader, but it has no quorum, so it must not acknowledge any
+# new proposal, and it steps down (CheckQuorum). When the partition heals it sees a higher term, truncates the
+# entries that only it holds, and follows the new leader.
 name: partition-leader
-description: A partition cuts the leader off for 30 s; the majority elects another within 2 s.
+description: The leader is partitioned for 30 s; the majority elects a new one within 2 s.
 
 cluster:
   replicas: 3

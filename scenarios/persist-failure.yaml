@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# One write to disk fails, first on a follower, later on the leader. What such a write left on the disk is
-# unknown, so nothing may be retried: the replica opens its storage anew and goes on from what is really
-# there. The follower never acknowledged the entry, and gets it again. The leader never counted itself for
-# it, steps down, and another one leads.
+# One disk write fails, first on a follower and later on the leader. What a failed write left on disk is
+# unknown, so it must not be retried: the replica reopens its storage and continues from what it finds. The
+# follower never acknowledged the entry, and receives it again. The leader never counted itself towards the
+# entry's quorum; it steps down, and a new leader is elected.
 name: persist-failure
-description: A single failed write, on a follower and then on the leader, loses nothing.
+description: One disk write fails on a follower and later one on the leader, and no data is lost.
 
 cluster:
   replicas: 3

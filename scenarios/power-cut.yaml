@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The power of the whole room fails, a hundred times, and each time all replicas lose at once whatever they had not
-# asked their disks to sync: written bytes are kept, lost or torn, new names are undone. Nobody is left who remembers
-# more than its disk does, so what was acknowledged must be on a majority of disks each time the lights come on again,
-# and the half-written ends must be told from damage.
+# All replicas lose power at the same moment, a hundred times. Anything they had not synced is at risk:
+# written bytes are kept, lost or torn, and new directory entries are undone. Only the disks survive, so every
+# acknowledged write must be on a majority of disks at each restart. Recovery must also distinguish a torn
+# write at the end of a log from corruption.
 name: power-cut
-description: All replicas lose power at once, 100 times, and nothing that was acknowledged is lost.
+description: All replicas lose power at once, 100 times, and no acknowledged write is lost.
 
 cluster:
   replicas: 3

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Whoever leads is removed, twice, under load: five become three. A leader that removes itself counts majorities
-# without itself until that is committed, and steps down then (dissertation, 4.2.2); the others learn from
-# silence that it is gone, and elect. The second time the links are slow and lossy, so that the operator loses
-# answers and asks again for what may already be so.
+# The current leader is removed twice under load, shrinking the cluster from five to three. A leader that
+# removes itself does not count itself in majorities, and steps down once the change is committed
+# (dissertation, 4.2.2). The others time out and elect a new leader. During the second removal the links are
+# slow and lossy, so the operator loses responses and retries a change that may already have been made.
 name: remove-leader
-description: The leader of five is removed, then the next one, and three go on.
+description: The leader of a five-replica cluster is removed, then its successor; the remaining three keep serving.
 
 cluster:
   replicas: 5

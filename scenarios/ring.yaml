@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The leader stands still, and the network becomes a ring: each replica sees only its two neighbours, which with
-# itself is just a quorum. It stays so until the end. The leader's two neighbours are now the ends of a chain
-# and see too few, so one in the middle has to lead. Later the old leader is back: it and another one never hear the
-# new leader, hear each other and one follower each, and go on asking for votes. They must never depose one that serves.
+# The leader is paused, and the network becomes a ring for the rest of the run: each replica reaches only its two
+# neighbours, which is just a quorum. The paused leader's neighbours are now the ends of a chain and reach too few
+# replicas, so one in the middle must lead. Later the old leader resumes. It and one other replica cannot reach the new
+# leader, only each other and one follower each, so they keep requesting votes. They must never depose a working leader.
 #
-# The order matters. Had the ring come first, only the leader's neighbours would hold its last entries, and with
-# it gone nobody could be elected: who holds them all sees too few, who sees enough is refused (paper 5.4.1).
+# The order matters. If the ring came first, only the leader's neighbours would hold its last entries, and no election
+# could succeed without it: those two lack a quorum, and the others are refused for their outdated logs (paper 5.4.1).
 name: ring
-description: Each of five replicas sees only its two neighbours, to the end; one leader emerges and stays.
+description: Each of five replicas permanently reaches only its two neighbours; a stable leader emerges.
 
 cluster:
   replicas: 5

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# An upgrade: one replica after another is closed, its process ends, and another one starts on its disk. A leader hands
-# over first, so clients hardly notice. Then two are closed whose disks hang, one of them the leader: they give up waiting
-# and end all the same, and nothing that was acknowledged is lost by it. At last reads fail in a row while one starts anew.
+# As in an upgrade, each replica in turn is closed and a new process starts on its disk. A leader transfers leadership
+# first, so clients barely notice. Then a follower and the leader are closed while their disks hang: they stop waiting
+# and exit anyway, without losing acknowledged writes. Finally several disk reads in a row fail while a replica restarts.
 name: rolling-restart
-description: Replicas are closed and started again one by one, and end even where their disk does not answer.
+description: Replicas are closed and restarted one by one, and shut down even when their disks hang.
 
 cluster:
   replicas: 3

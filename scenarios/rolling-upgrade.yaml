@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Each replica is closed and started again, one after the other, and once more. On real processes, `--replica` lets it
-# come back as another release: the first round is then the upgrade, and the second the way back.
+# Each replica is closed and restarted in turn, in two rounds. On real processes, `--replica` restarts it with
+# a different release, so the first round is an upgrade and the second is a rollback.
 name: rolling-upgrade
-description: Every replica is closed and started again twice, one by one, as for an upgrade and the way back.
+description: Every replica is closed and restarted twice, one at a time, as in an upgrade and a rollback.
 
 cluster:
   replicas: 3

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Three processes have a replica of each of four groups, with one storage and one endpoint for all four. Two groups are busy, the others
-# are asked something every few seconds, and rest in between. What strikes one process strikes the leader of one group and followers of
-# others: it is killed, cut off, made deaf, paused, told to close, and all lose their power at once. Groups that rest have to notice that
-# their leader is gone, and that a majority is, and whoever comes back finds them asleep.
+# Three processes each host a replica of four groups, which share one storage and one endpoint. Two groups are busy; the others
+# get a request every few seconds and quiesce in between. A fault on one process hits the leader of one group and followers of
+# others. Processes are killed, partitioned (fully, or inbound only), paused and closed, and all lose power at once. Quiescent
+# groups must notice the loss of their leader or their majority, and a restarted process must rejoin groups that are quiescent.
 name: several-groups
-description: Processes with four groups each are killed and cut off, and each group is served, whether it was busy or asleep.
+description: Processes that host four groups each are killed and partitioned; both busy and quiescent groups recover.
 
 cluster:
   replicas: 3

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Four groups of three processes write to the same files. A sync that fails fails for all of them, and each opens its log again. A disk
-# that is slow, hangs or runs full holds up all four. What rots belongs to some of them: blocks of one log, or the vote of one group, which
-# comes back as another server, while the process stays who it is in the others.
+# In each of three processes, four groups write to the same files. A failed sync affects all four, and each reopens its
+# log. A slow, hung or full disk stalls all four. Bit rot affects only some groups: it hits blocks of one log, or the vote
+# of one group. That group's replica rejoins as a new server, while the process keeps its identity in the other groups.
 name: shared-disk
-description: Four groups share each disk, which fails, hangs, runs full and rots, and none of them loses anything.
+description: Four groups share each disk, which fails, hangs, fills up and rots, and no group loses data.
 
 cluster:
   replicas: 3
@@ -38,7 +38,7 @@ timeline:
   - at: 18s
     for: 1s
     crash: n2
-  # Once n2 is a member of all groups again, wherever it had to come back as another server.
+  # By now n2 is a member of all groups again, including any that it had to rejoin as a new server.
   - at: 26s
     for: 2s
     crash: n3

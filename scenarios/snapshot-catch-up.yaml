@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# A follower is cut off until the log of the others begins after its end: only a snapshot can help it. The link
-# it comes back over is slow and lossy, the chunks are small, and in the middle of the transfer the leader is
-# taken away, again and again. Its successors hold the same snapshot, byte for byte, since all take theirs at the
-# same indexes, and go on where the last one stopped; or theirs is newer, and the transfer begins anew: chance says
-# which, but in few seeds is none resumed. A crash of the receiver leaves nothing half installed.
+# A follower is partitioned until the entries it needs have been compacted, so it needs a snapshot. It
+# reconnects over a slow, lossy link, the chunks are small, and the leader fails repeatedly during the
+# transfer. All replicas take snapshots at the same indexes, so a new leader often has an identical one and
+# resumes the transfer. If its snapshot is newer, the transfer restarts. Which happens depends on the seed, but
+# nearly every seed resumes at least once. A crash of the receiver must not leave a half-installed snapshot.
 name: snapshot-catch-up
-description: A follower gets a snapshot over a lossy, slow link while leaders come and go.
+description: A follower receives a snapshot over a slow, lossy link while the leader keeps changing.
 
 cluster:
   replicas: 3
@@ -15,7 +15,7 @@ cluster:
 workload:
   clients: 5
   operations-per-second: 40
-  # Many keys make a snapshot of many chunks.
+  # Use many keys, so that the snapshot has many chunks.
   keys: 200
 
 duration: 36s

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Snapshots rot, first on one replica, then on a minority at once, then on whoever is down, while clients write and logs are
-# compacted all the time: what a replica had in its snapshot alone is gone when it opens its directory again. It says so,
-# votes by the end of its log, leads nobody and applies nothing, until the others have given it what is missing,
-# as entries if they still have those, else as a snapshot of the leader's.
+# Bit rot corrupts snapshots on one replica, then on a minority at once, then on each remaining replica, while clients
+# write and logs are compacted. When a replica reopens its directory, the state that was only in its snapshot is gone. It
+# reports the damage, votes according to the end of its log, and neither leads nor applies entries until it is repaired.
+# The others send the missing range as entries if they still have them; otherwise the leader sends its snapshot.
 name: snapshot-rot
-description: Snapshots rot on one disk and on a minority of disks, and come back from the other replicas.
+description: Bit rot corrupts snapshots on one disk, then on a minority; the other replicas repair them.
 
 cluster:
   replicas: 5

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# Two of five lose their disks, one shortly after the other, so that the second has to wait until the first is
-# back: changes of the membership go one by one. Three remember, which is a majority of five, so nothing is lost
-# and no operator is needed. Then the leader and a follower are struck at the same moment.
+# Two of five replicas are wiped in quick succession. Membership changes run one at a time, so the second must
+# wait until the first has rejoined. The three intact replicas are a majority, so no data is lost and no
+# operator is needed. Later the leader and a follower are wiped at the same moment.
 name: two-of-five-wiped
-description: Two of five replicas lose their disks one after the other, and all five are back.
+description: Two of five replicas lose their disks in quick succession, and both rejoin automatically.
 
 cluster:
   replicas: 5

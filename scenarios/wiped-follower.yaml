@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The disk of a follower is emptied, and its process starts again with the same flags. It has forgotten its votes
-# and what it acknowledged, so it is another server under a known name: its vote counts for nobody, and it founds
-# no second cluster. The leader has not heard the old one for an election timeout, takes the new one in as a
-# learner, and lets it take the old one's place by joint consensus. Nobody else does anything.
+# A follower's disk is wiped and its process restarts with the same flags. It has lost its votes and
+# acknowledged entries, so it is a new server with a known id: its vote does not count, and it must not
+# bootstrap a second cluster. Once the old incarnation has been unreachable for an election timeout, the
+# leader adds the new one as a learner and swaps the two by joint consensus. No operator action is needed.
 name: wiped-follower
-description: A follower loses its disk and comes back by itself, as another server.
+description: A follower loses its disk and rejoins automatically as a new server.
 
 cluster:
   replicas: 3
@@ -21,7 +21,7 @@ timeline:
   - at: 4s
     for: 1s
     wipe: one follower
-  # Within an election timeout: its old self may still count as well, and it has to ask again.
+  # The replica restarts within an election timeout, so its old incarnation may still look alive and it must ask to join again.
   - at: 12s
     for: 100ms
     wipe: one follower

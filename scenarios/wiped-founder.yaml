@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# One replica founds a cluster by itself and two others join it. Then its disk is emptied, and it is started again with
-# the options of its first start, which name nobody else: all that it is told says "found a cluster". It has to find out that
-# it is known to one, and come back into that; twice, the second time after it was cut off for a while.
+# One replica bootstraps a cluster alone, and two others join. Its disk is then wiped and it restarts with its
+# original options, which list no other member and so call for a new cluster. It must discover that an
+# existing cluster lists it, and rejoin that one. This happens twice, the second time after a partition.
 name: wiped-founder
-description: The only founder loses its disk after others have joined, and founds no second cluster.
+description: The only bootstrap node loses its disk after others have joined, and does not bootstrap a second cluster.
 
 cluster:
   replicas: 1

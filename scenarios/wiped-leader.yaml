@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schema/scenario.schema.json
 #
-# The leader itself loses its disk: what it had acknowledged to itself alone is gone, and so is its memory of
-# having led. The two others elect one of them, which repairs it. Later the first of the bootstrap list is struck,
-# the one that would found a cluster if everybody were empty; it asks all of them first, and learns otherwise.
+# The leader's disk is wiped, so it loses the entries that only it held and any record of having led. The other two
+# elect a new leader, which readmits it. Later the first replica in the bootstrap list is wiped. That replica would
+# bootstrap a cluster if all members were empty, but it checks with all of them first and finds the existing cluster.
 name: wiped-leader
-description: The leader loses its disk, and its successor takes it in again.
+description: The leader loses its disk, and the new leader readmits it.
 
 cluster:
   replicas: 3

@@ -6,8 +6,9 @@ import type { Plugin } from 'vitest/config';
 const root = fileURLToPath(new URL('..', import.meta.url));
 
 /**
- * With `KONTIKI_BUILT=1`, a test that imports a source gets what the build made of it, loaded by Node itself: the code that ships, at
- * its own speed. In what vitest loads, each use of an import is a call. Such modules cannot be replaced by `vi.mock`.
+ * A Vite plugin that, with `KONTIKI_BUILT=1`, redirects imports of source files to their compiled files in
+ * `dist`. Node loads those directly, so tests run the shipped code at full speed. In modules that vitest
+ * loads, every use of an import costs a function call. Redirected modules cannot be replaced with `vi.mock`.
  */
 export function builtModules(): Plugin {
   return {

@@ -1,6 +1,9 @@
 import type { Reporter, TestModule } from 'vitest/node';
 
-/** Ends a run with one plain line that any log reader understands, after what could not be run, and why. */
+/**
+ * A reporter that prints the reason for each skipped test that has one, then a plain one-line summary that is
+ * easy to parse.
+ */
 export class ClosingLineReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     let passed = 0;

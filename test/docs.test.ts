@@ -14,7 +14,7 @@ const pages = [
     .map((file) => join('docs', file)),
 ];
 
-/** As hosts of repositories make them of headings. */
+/** Returns the anchors that Git hosting sites generate from the page's headings. */
 function anchorsOf(page: string): string[] {
   return [...read(page).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
     heading
@@ -24,7 +24,7 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-it('every link of the documentation leads somewhere', () => {
+it('every relative link in the documentation points to an existing file and anchor', () => {
   const dead = pages.flatMap((page) =>
     [...read(page).matchAll(/\]\(([^)\s]+)\)/g)].flatMap(([, link = '']) => {
       if (/^https?:/.test(link)) return [];
@@ -39,13 +39,13 @@ it('every link of the documentation leads somewhere', () => {
   expect(dead).toEqual([]);
 });
 
-it('every page of the documentation can be found from the README', () => {
+it('the README links to every page directly under docs/', () => {
   const readme = read('README.md');
   const missing = pages.filter((page) => /^docs\/[^/]+$/.test(page) && !readme.includes(`(${page})`));
   expect(missing).toEqual([]);
 });
 
-it('docs/events.md tells of every event', () => {
+it('docs/events.md documents every event', () => {
   const declared = [...read('src/node/observing/events.ts').matchAll(/^ {2}'?([a-z-]+)'?: \[/gm)].map(
     ([, name]) => name,
   );
@@ -55,7 +55,7 @@ it('docs/events.md tells of every event', () => {
   expect(told.sort()).toEqual(declared.sort());
 });
 
-/** Of each option in a section of docs/options.md, what the page has as its default. */
+/** Returns the options in one section of docs/options.md, each with the text of its documented default. */
 function optionsOf(section: string): Map<string, string> {
   const [, text = ''] = read('docs/options.md').split(`\n## ${section}\n`);
   const rows = [...(text.split('\n## ')[0] ?? '').matchAll(/^\| (`[^|]+) \| ([^|]*?) ?\|/gm)];
@@ -72,14 +72,14 @@ const words = new Map<string, unknown>([
   ['null', null],
 ]);
 
-/** `64 MiB` and `10,000` as programs have them. */
+/** Converts a documented default, such as `64 MiB` or `10,000`, to its JavaScript value. */
 function defaultOf(text: string): unknown {
   const [, number, unit] = /^([\d,]+)(?: (KiB|MiB))?$/.exec(text) ?? [];
   if (number === undefined) return words.has(text) ? words.get(text) : text;
   return Number(number.replaceAll(',', '')) * (unit === 'MiB' ? 1024 ** 2 : unit === 'KiB' ? 1024 : 1);
 }
 
-it('docs/options.md has every option of consensus, with its default', () => {
+it('docs/options.md lists every Raft option with its default', () => {
   const told = [...optionsOf('raft')].map(([name, byDefault]) => [name, defaultOf(byDefault)]);
   expect(Object.fromEntries(told)).toEqual(defaultRaftOptions);
 });
@@ -91,7 +91,7 @@ it.each([
   ['tcpTransport', ['src/transport/tcp-settings.ts']],
   ['connect', ['src/client/options.ts']],
   ['snapshotPolicy', ['src/node/snapshots/snapshot-policy.ts']],
-])('docs/options.md has every option of %s', (section, files) => {
+])('docs/options.md lists every option of %s', (section, files) => {
   const declared = files.flatMap((file) => {
     const [, body = ''] =
       /export interface \w*(?:Options|Settings)\b[^{]*\{\n([\s\S]*?)\n\}/.exec(read(file)) ?? [];

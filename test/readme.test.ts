@@ -13,11 +13,11 @@ it.each([
   ['docs/groups.md', 1],
   ['docs/operations.md', 1],
   ['docs/metrics.md', 2],
-])('the programs of %s run as they stand, and print what they say', async (page, count) => {
+])('the programs in %s run unmodified and print the output shown in their comments', async (page, count) => {
   const text = await readFile(join(root, page), 'utf8');
   const programs = [...text.matchAll(/```js\n([\s\S]*?)```/g)].map(([, program = '']) => program);
   expect(programs).toHaveLength(count);
-  // Below the package, so that they import `kontiki` as users of the built package do.
+  // Use a directory inside the package, so that `kontiki` resolves to the built package as it does for users.
   const directory = await mkdtemp(join(root, 'dist', 'readme-'));
   try {
     for (const program of programs) {
@@ -33,7 +33,7 @@ it.each([
   }
 });
 
-it('the examples in comments run, one after the other', async () => {
+it('the code examples in doc comments run in sequence without errors', async () => {
   const files = [
     'src/node/raft-node.ts',
     'src/adapters/prom-client.ts',
@@ -74,7 +74,7 @@ it('the examples in comments run, one after the other', async () => {
     process.exit();`;
   const directory = await mkdtemp(join(root, 'dist', 'comments-'));
   try {
-    // Node.js 20 does not know `await using`.
+    // Node.js 20 does not support `await using`.
     await writeFile(join(directory, 'program.mjs'), program.replaceAll('await using', 'const'));
     const { stdout } = await promisify(execFile)(process.execPath, ['program.mjs'], { cwd: directory });
     expect(stdout).toBe('true\n');
@@ -83,8 +83,8 @@ it('the examples in comments run, one after the other', async () => {
   }
 });
 
-it('importing kontiki loads neither the dependencies of the lab nor optional peers', async () => {
-  // A loader that refuses them: an import that reaches one fails, and says which.
+it("importing kontiki loads neither the lab's dependencies nor optional peer dependencies", async () => {
+  // This module loader throws on any of those packages, with an error that names the package.
   const refuse = `export async function resolve(specifier, context, next) {
     if (/^(zod|yaml|commander|pure-rand|fast-check|prom-client|@opentelemetry)(\\/|$)/.test(specifier)) {
       throw new Error('loads ' + specifier);
@@ -101,7 +101,8 @@ it('importing kontiki loads neither the dependencies of the lab nor optional pee
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
     cwd: root,
   });
-  // The lab and an adapter do load them, so the loader would have caught the library too.
+  // The lab and the adapter do load such packages, which shows that the loader would also have caught the
+  // library.
   expect(stdout).toMatch(
     /^loads (zod|yaml|commander|pure-rand|fast-check)(\/\S+)?\nloads @opentelemetry\/api\n$/,
   );

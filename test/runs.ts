@@ -1,4 +1,7 @@
 const TIMES = Number(process.env.KONTIKI_RUNS ?? 1);
 
-/** How many seeds a test by chance takes. `npm run campaign` takes many times as many. */
+/**
+ * Returns the number of seeds for a randomized test: `base` times `KONTIKI_RUNS`, which `npm run campaign`
+ * raises.
+ */
 export const runs = (few: number): number => few * TIMES;

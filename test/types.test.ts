@@ -5,11 +5,11 @@ import { type FileStorageOptions, fileStorage, memoryStorage } from 'kontiki/sto
 import { memoryNetwork, type TcpTransportOptions, tcpTransport } from 'kontiki/transport';
 import { expect, it } from 'vitest';
 
-// Half of what is held here `npm run check` holds: that it compiles.
+// These tests also check types. `npm run check` verifies that this file compiles.
 
 const alone = { id: 'a', bootstrap: { members: [{ id: 'a', address: 'a' }] } };
 
-it('a state machine whose query takes nothing is read by a call that gives nothing', async () => {
+it("`read()` needs no argument when the state machine's `query` takes none", async () => {
   let total = 0;
   const node = await RaftNode.open({
     ...alone,
@@ -24,10 +24,10 @@ it('a state machine whose query takes nothing is read by a call that gives nothi
   await node.close();
 });
 
-/** Every option of `T` that may be left out, as undefined. */
+/** An object that sets every optional property of `T` to undefined. */
 type Unsaid<T> = { [Name in keyof T as undefined extends T[Name] ? Name : never]-?: undefined };
 
-it('an option that is undefined is one that was not given', async () => {
+it('an option set to undefined is treated as omitted', async () => {
   const unsaid: Unsaid<Omit<RaftNodeOptions<number, number, null, number>, 'bootstrap'>> = {
     join: undefined,
     address: undefined,
@@ -96,11 +96,11 @@ it('an option that is undefined is one that was not given', async () => {
   await node.close();
 });
 
-it('the declarations are written in what TypeScript 5.4 reads', async () => {
+it('the type declarations use no generic typed arrays, which TypeScript 5.4 cannot read', async () => {
   const dist = fileURLToPath(new URL('../dist/', import.meta.url));
   const files = (await readdir(dist, { recursive: true })).filter((name) => name.endsWith('.d.ts'));
   expect(files.length).toBeGreaterThan(300);
-  // Typed arrays had no type parameter then; a later compiler writes it where a type is not said.
+  // Typed arrays have no type parameter in TypeScript 5.4, but newer compilers emit one for inferred types.
   const tooNew = /\b(?:\w+Array|Buffer)<Array(?:Buffer|BufferLike)>|\bArrayBufferLike>/;
   const found: string[] = [];
   for (const name of files) if (tooNew.test(await readFile(dist + name, 'utf8'))) found.push(name);

@@ -1,15 +1,19 @@
-// What operators ask a server for, and what it tells them.
+// HTTP endpoints and log output for operators.
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { members } from './members.mjs';
 
 /**
- * Answers if the request is one of these. Errors are the caller's to tell. Whoever reaches the server may do all of this: keep
- * strangers away from /admin.
+ * Handles `/ready` and the `/admin/` routes. Returns true if it handled the request, and false for any other
+ * path. Errors are thrown, and the caller must send the error response.
+ *
+ * There is no authentication: anyone who can reach the server can use these routes. Restrict access to
+ * `/admin`.
  */
 export async function administer(node, request, response) {
   switch (`${request.method} ${request.url}`) {
-    // Whether this server can stand in for another one that is stopped.
+    // Readiness check. A 200 means that this server is ready, so it can cover for another server that you
+    // stop.
     case 'GET /ready': {
       const { notReady } = node.status();
       response.statusCode = notReady === null ? 200 : 503;
@@ -19,7 +23,8 @@ export async function administer(node, request, response) {
     case 'GET /admin/status':
       response.end(`${JSON.stringify(node.status(), null, 2)}\n`);
       return true;
-    // {"add":[{"id":"n4"}]}, and whatever else changeMembership takes. Only the leader can do it: others send you there.
+    // Changes the membership. The body is the argument of `changeMembership`, such as {"add":[{"id":"n4"}]}.
+    // Only the leader can make the change, so other servers redirect to it.
     case 'POST /admin/members': {
       const change = JSON.parse(await text(request));
       await changeMembers(node, change, request, response);
@@ -27,7 +32,8 @@ export async function administer(node, request, response) {
     }
     case 'GET /admin/backup': {
       const backup = node.backup();
-      // What keeps it from being taken is thrown here, before anything is sent.
+      // Read the first chunk before sending anything, so that a backup that cannot start produces an error
+      // response.
       const { value } = await backup.next();
       response.write(value);
       await pipeline(backup, response);
@@ -35,7 +41,7 @@ export async function administer(node, request, response) {
     }
     default:
       if (!request.url.startsWith('/admin/')) return false;
-      response.writeHead(404).end(`there is no ${request.method} ${request.url}\n`);
+      response.writeHead(404).end(`no such route: ${request.method} ${request.url}\n`);
       return true;
   }
 }
@@ -48,19 +54,23 @@ async function changeMembers(node, change, request, response) {
     const { voters } = await node.changeMembership(change);
     response.end(`members: ${voters.map(({ id }) => id).join(', ')}\n`);
   } catch (error) {
-    // It led a moment ago, and began nothing: ask who leads now.
+    // If this server has just lost its leadership, the change was not started. Try again with the new leader.
     if (id !== node.id || error.reason !== 'not-leader') throw error;
     await changeMembers(node, change, request, response);
   }
 }
 
-/** Where another server is reached. One that joined later said so itself; members.mjs has the others. */
+/** Returns a server's HTTP address: from its metadata if it joined later, and otherwise from members.mjs. */
 function httpOf(node, id) {
   const joined = node.status().configuration.voters.find((voter) => voter.id === id)?.metadata;
   return joined?.http ?? members.find((member) => member.id === id)?.http;
 }
 
-/** Without a majority nothing can be read or written. After some seconds this says who is missing, and again when that changes. */
+/**
+ * Logs why this server is not ready once it has had no leader for a few seconds, and again whenever the
+ * reason changes. The cluster cannot serve reads or writes without a majority, so the reason names the
+ * missing servers.
+ */
 export function tellWhoIsMissing(node) {
   let seconds = 0;
   let told = null;
@@ -70,7 +80,7 @@ export function tellWhoIsMissing(node) {
     if (leader !== null) told = null;
     if (seconds <= 3 || notReady === told) return;
     told = notReady;
-    console.log(`${node.id} waits: ${notReady}`);
+    console.log(`${node.id} is waiting: ${notReady}`);
   };
   setInterval(look, 1_000).unref();
 }

@@ -1,21 +1,21 @@
-// Starts all servers on this machine. Ctrl-C stops them; what they hold stays in the folder data.
+// Starts all servers on this machine. Ctrl-C stops them. Their data stays in the `data` folder.
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { members } from './members.mjs';
 
 const server = fileURLToPath(new URL('server.mjs', import.meta.url));
 const children = members.map(({ id }) => spawn(process.execPath, [server, id], { stdio: 'inherit' }));
-// 0 as long as every server closed properly.
+// Exit with code 0 only if every server shuts down cleanly.
 for (const child of children) {
   child.on('exit', (code) => {
     process.exitCode ||= code ?? 1;
   });
 }
-// The terminal tells the servers of Ctrl-C as well; this one ends after them.
+// The terminal sends Ctrl-C to the servers too, so ignore it here and wait for them to exit.
 process.on('SIGINT', () => {});
 process.on('SIGTERM', () => {
   for (const child of children) child.kill('SIGTERM');
 });
-console.log(`Once one of them leads, try in another terminal:
+console.log(`Once a leader is elected, try this in another terminal:
   curl -X POST 'http://${members[0].http}/apples?by=5'
   curl http://${members[1].http}/apples`);

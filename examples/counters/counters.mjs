@@ -1,18 +1,20 @@
 import { CommandRefused } from 'kontiki';
 
 /**
- * What is replicated: counters that never go below zero.
+ * The replicated state machine: named counters that never go below zero.
  *
- * Every replica applies the same commands in the same order and has to come to the same state. So `apply` uses the
- * command and its own fields, and nothing else: no time, no chance, no files.
+ * Every replica applies the same commands in the same order and must reach the same state. `apply` must
+ * therefore be deterministic: it may use only the command and this object's fields, never the clock, random
+ * numbers or files.
  */
 export class Counters {
   values = new Map();
 
-  /** Takes `{ name, by }` and returns the new value. */
+  /** Adds `by` to the counter `name` and returns the new value. */
   apply({ name, by }) {
     const value = this.query(name) + by;
-    // Refuse before anything is changed; the caller gets this error, and the cluster goes on.
+    // Refuse the command before changing any state. The caller receives this error, and the cluster keeps
+    // running.
     if (!Number.isInteger(value) || value < 0) throw new CommandRefused(`${name} would be ${value}`);
     this.values.set(name, value);
     return value;
@@ -22,7 +24,10 @@ export class Counters {
     return this.values.get(name) ?? 0;
   }
 
-  /** The whole state. The log before it can be forgotten then, and a new replica begins with it. */
+  /**
+   * Serializes the complete state. Older log entries can then be discarded, and a new replica starts from the
+   * snapshot.
+   */
   snapshot() {
     return [Buffer.from(JSON.stringify([...this.values]))];
   }

@@ -2,7 +2,8 @@ import { test } from 'node:test';
 import { fc, underFaults } from 'kontiki/lab';
 import { Counters } from './counters.mjs';
 
-// Random commands on simulated clusters whose replicas crash, are cut off and lose their disks, for four seconds.
+// Runs random commands for four seconds on simulated clusters whose replicas crash, are partitioned and lose
+// their disks.
 test('no counter ever goes below zero, and all replicas agree', () =>
   underFaults({
     stateMachine: () => new Counters(),

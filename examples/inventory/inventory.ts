@@ -1,6 +1,6 @@
 import { CommandRefused, type StateMachine } from 'kontiki';
 
-/** What shops ask of the inventory. */
+/** A command that reserves or releases `n` items of the product `sku`. */
 export interface Order {
   readonly kind: 'reserve' | 'release';
   readonly sku: string;
@@ -11,7 +11,7 @@ export interface Reserved {
   readonly reserved: number;
 }
 
-/** Stock that is reserved and released, and never sold twice. */
+/** A state machine that reserves and releases items, and never reserves more than are in stock. */
 export class Inventory implements StateMachine<Order, Reserved, void, Record<string, number>> {
   readonly stock = 10;
   reserved = 0;
@@ -19,7 +19,7 @@ export class Inventory implements StateMachine<Order, Reserved, void, Record<str
 
   apply({ kind, sku, n }: Order): Reserved {
     const held = this.bySku.get(sku) ?? 0;
-    // All checks come first: nothing is taken back when a command is refused.
+    // Validate before changing any state, because a refused command is not rolled back.
     if (kind === 'release' && held < n) throw new CommandRefused(`only ${held} of ${sku} are reserved`);
     if (kind === 'reserve' && this.reserved + n > this.stock) throw new CommandRefused('sold out');
     const change = kind === 'reserve' ? n : -n;

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Starts a local cluster of three replicas, one process each, and restarts none of them.
+// Starts a local cluster of three replicas, each in its own process. A replica that exits is not restarted.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -15,12 +15,16 @@ interface Options {
 }
 
 await new CommandLine('kv-cluster')
-  .description('Three replicas of the key-value server on this machine. Ctrl-C stops them; their data stays.')
-  .addOption(
-    new Option('--backend <name>', 'how logs are stored').choices(['files', 'level']).default('files'),
+  .description(
+    'Run three replicas of the key-value server on this machine. Ctrl-C stops them and keeps their data.',
   )
-  .option('--dir <directory>', 'where the replicas keep their logs', 'data')
-  .option('--port <port>', 'HTTP ports are port+1, port+2, port+3; Raft uses port+11 and on', '8000')
+  .addOption(
+    new Option('--backend <name>', 'storage backend for the logs')
+      .choices(['files', 'level'])
+      .default('files'),
+  )
+  .option('--dir <directory>', 'parent directory for the data of the replicas', 'data')
+  .option('--port <port>', 'base port: HTTP uses port+1 to port+3, and Raft uses port+11 to port+13', '8000')
   .action((options: Options) => start(options))
   .parseAsync();
 
@@ -39,7 +43,9 @@ function start({ backend, dir, port }: Options): void {
       { stdio: 'inherit' },
     );
     child.on('exit', (code, signal) => {
-      console.error(`${id} ended (${signal ?? `code ${code}`}); the rest go on while a majority lives`);
+      console.error(
+        `${id} exited (${signal ?? `code ${code}`}); the cluster stays available while a majority is running`,
+      );
       if (code !== 0) process.exitCode = 1;
     });
     return child;

@@ -3,49 +3,60 @@ import { Removed, Retired } from 'kontiki';
 import type { Logger } from 'pino';
 import type { KvNode } from './http-addresses.ts';
 
-/** How long answers under way may take once the replica ends. */
+/** How long in-flight HTTP responses may take to finish after the replica has closed. */
 const GRACE_MS = 1_000;
-/** A member that has just been emptied is refused too, until its predecessor has been silent for a moment. */
+/**
+ * How long the cluster must keep refusing this replica before it gives up. A brief refusal is normal after a
+ * disk wipe: the cluster first waits until the member's previous incarnation has been unreachable for a
+ * moment.
+ */
 const REFUSED_FOR_MS = 10_000;
 
 /**
- * Ends the process when it is told to, or when the replica stops by itself. Exit code 0: asked to, or its
- * work is done, since the cluster removed it; 1: it cannot go on, and a supervisor should tell somebody.
+ * Shuts the process down on SIGINT or SIGTERM, or when the replica stops by itself.
+ *
+ * The exit code is 0 after a signal, or if the cluster removed this replica. It is 1 if the replica cannot
+ * continue, in which case a supervisor should alert an operator.
  */
 export function runUntilItEnds(node: KvNode, server: Server, logger: Logger): void {
   const close = async (exitCode: number): Promise<void> => {
     process.exitCode = exitCode;
     server.close();
-    // Whoever waits for an answer gets one by this.
+    // Closing the node settles all pending calls, so every waiting HTTP request gets a response.
     await node.close();
     setTimeout(() => server.closeAllConnections(), GRACE_MS).unref();
   };
   node.once('stopped', ({ error, leftBehind }) => {
-    // Its disk hangs, and Node would wait for that however it is told to end.
+    // The disk is hanging. Node.js would wait for the stuck I/O on any normal exit, so kill the process.
     if (leftBehind.includes('storage')) process.kill(process.pid, 'SIGKILL');
     if (error === null) return;
     if (error instanceof Removed) {
       logger.warn(
-        `kv replica ${node.id} was removed from its cluster and ends; its directory may be deleted`,
+        `kv replica ${node.id} was removed from its cluster and is exiting; its directory may be deleted`,
       );
       void close(0);
     } else if (error instanceof Retired) {
-      logger.error(`kv replica ${node.id} is refused for ever and ends: ${error.message}`);
+      logger.error(
+        `kv replica ${node.id} is permanently refused by the cluster and is exiting: ${error.message}`,
+      );
       void close(1);
     } else {
-      logger.error({ err: error }, `kv replica ${node.id} cannot go on and ends`);
+      logger.error({ err: error }, `kv replica ${node.id} failed and is exiting`);
       void close(1);
     }
   });
   onRefused(node, (why) => {
-    logger.error(`kv replica ${node.id} is refused by the cluster and ends: ${why}`);
+    logger.error(`kv replica ${node.id} is refused by the cluster and is exiting: ${why}`);
     void close(1);
   });
-  // As often as it comes: Ctrl-C reaches this process from the terminal, and from cluster.js as well.
+  // Handle repeated signals, because Ctrl-C reaches this process from both the terminal and cluster.js.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void close(0));
 }
 
-/** Calls back when the cluster has refused this replica for long: somebody else runs under its name. */
+/**
+ * Calls `callback` once this replica's requests to join have been refused for `REFUSED_FOR_MS`, because
+ * another running replica has the same id or the address belongs to another cluster.
+ */
 function onRefused(node: KvNode, refused: (why: string) => void): void {
   let timer: NodeJS.Timeout | null = null;
   const forget = (): void => {
@@ -54,7 +65,7 @@ function onRefused(node: KvNode, refused: (why: string) => void): void {
   };
   node.on('joining', ({ from, answer }) => {
     if (answer === 'member-is-alive' || answer === 'other-cluster') {
-      const why = `${from} answers ${answer}; check --id, --dir and the addresses`;
+      const why = `${from} answered ${answer}; check --id, --dir and the addresses`;
       timer ??= setTimeout(() => refused(why), REFUSED_FOR_MS).unref();
     } else if (answer !== 'ask-leader') forget();
   });

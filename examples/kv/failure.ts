@@ -10,7 +10,10 @@ import {
 import type { HttpAddresses } from './http-addresses.ts';
 import { BadRequest, json } from './http-message.ts';
 
-/** Turns what a request failed with into a status that tells a client what it may do. */
+/**
+ * Sends the HTTP response for a failed request. The status code shows the client whether to follow a
+ * redirect, retry or give up.
+ */
 export function tellFailure(
   request: IncomingMessage,
   response: ServerResponse,
@@ -37,7 +40,7 @@ export function tellFailure(
   } else if (error instanceof Overloaded) {
     json(response, 429, told);
   } else if (error instanceof KontikiError || error instanceof InvariantViolation) {
-    // 504: it may still happen; 503: it surely does not.
+    // 504 means that the request may still take effect. 503 means that it definitely will not.
     const unknown = error instanceof KontikiError && !error.outcomeKnown;
     response.setHeader('retry-after', '1');
     json(response, unknown ? 504 : 503, told);
@@ -46,7 +49,10 @@ export function tellFailure(
   }
 }
 
-/** The leader's id, null when none is known; undefined when the error is about something else. */
+/**
+ * For a "not the leader" error, returns the leader's id, or null if no leader is known. Returns undefined for
+ * any other error.
+ */
 function leaderInsteadOf(error: unknown): string | null | undefined {
   const isElsewhere =
     error instanceof NotLeader || (error instanceof MembershipRefused && error.reason === 'not-leader');

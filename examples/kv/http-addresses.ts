@@ -8,9 +8,11 @@ import type { Command, Query, Result } from './store.ts';
 export type KvNode = RaftNode<Command, Result, Query, string | null>;
 
 /**
- * Where the members' HTTP faces are. The cluster's own word counts: each member's metadata, replicated with
- * the membership, so that redirects also reach members that no flag of this process names. The flags are for
- * the time before: the members of a new cluster have no metadata until their first leader publishes it.
+ * Looks up the HTTP addresses of the members.
+ *
+ * Each member's metadata takes precedence. It is replicated with the membership, so redirects also work for
+ * members that this process's command line does not list. The command-line flags are the fallback, because
+ * the members of a new cluster have no metadata until the first leader publishes it.
  */
 export class HttpAddresses {
   readonly #node: Pick<KvNode, 'status'>;
@@ -21,14 +23,14 @@ export class HttpAddresses {
     this.#flags = new Map(known.flatMap(({ id, http }) => (http === null ? [] : [[id, http]])));
   }
 
-  /** null when nobody has told it. */
+  /** Returns the HTTP address of the member `id`, or null if neither its metadata nor the flags have one. */
   of(id: string): string | null {
     const { voters, outgoing, learners } = this.#node.status().configuration;
     const member = [...voters, ...outgoing, ...learners].find((one) => one.id === id);
     return member?.metadata?.http ?? this.#flags.get(id) ?? null;
   }
 
-  /** Members whose HTTP address stands in the flags only. */
+  /** Returns metadata updates for the members whose HTTP address is known only from the flags. */
   unpublished(): { readonly id: string; readonly metadata: { readonly http: string } }[] {
     const { voters, learners } = this.#node.status().configuration;
     return [...voters, ...learners].flatMap(({ id, metadata }) => {
@@ -42,7 +44,10 @@ export class HttpAddresses {
 
 const RETRY_MS = 200;
 
-/** Whenever this replica leads, it puts what its flags say about the first members into their metadata. */
+/**
+ * Whenever this replica becomes the leader, copies the initial members' HTTP addresses from its flags into
+ * their replicated metadata.
+ */
 export function publishHttpAddresses(node: KvNode, addresses: HttpAddresses, logger: Logger): void {
   let publishing = false;
   const publish = async (): Promise<void> => {
@@ -55,14 +60,15 @@ export function publishHttpAddresses(node: KvNode, addresses: HttpAddresses, log
         try {
           await node.changeMembership({ update });
         } catch (error) {
-          // A leader is refused until an entry of its term is committed, and while another change is under way.
+          // A change is refused until the leader has committed an entry in its term, and while another change
+          // is in progress. Retry in those cases.
           if (!(error instanceof MembershipRefused)) throw error;
           await delay(RETRY_MS, undefined, { ref: false });
         }
       }
     } catch (error) {
-      // Who leads next tries again.
-      logger.warn({ err: error }, 'the HTTP addresses of the first members are not published yet');
+      // The next leader will try again.
+      logger.warn({ err: error }, 'could not publish the HTTP addresses of the initial members yet');
     } finally {
       publishing = false;
     }

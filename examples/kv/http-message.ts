@@ -1,6 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-/** A request that cannot be carried out as it is; the message says what was expected. */
+/**
+ * An invalid HTTP request. The message describes what was expected, and `status` is the HTTP status to send.
+ */
 export class BadRequest extends Error {
   readonly status: number;
   constructor(status: number, message: string) {
@@ -9,19 +11,28 @@ export class BadRequest extends Error {
   }
 }
 
-/** @throws BadRequest (413) beyond `bytesMax`. */
+/**
+ * Reads the request body as UTF-8.
+ *
+ * @throws BadRequest with status 413 if the body is longer than `bytesMax`.
+ */
 export async function bodyOf(request: IncomingMessage, bytesMax: number): Promise<string> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > bytesMax) throw new BadRequest(413, `a body may hold ${bytesMax} bytes`);
+    if (length > bytesMax)
+      throw new BadRequest(413, `the request body exceeds the limit of ${bytesMax} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString('utf8');
 }
 
-/** A part of a path. @throws BadRequest */
+/**
+ * Decodes one percent-encoded segment of a URL path.
+ *
+ * @throws BadRequest if the encoding is invalid.
+ */
 export function decodePart(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -36,5 +47,5 @@ export function json(response: ServerResponse, status: number, value: unknown): 
 
 export function notAllowed(response: ServerResponse, method: string | undefined, allowed: string): void {
   response.setHeader('allow', allowed);
-  json(response, 405, { error: `${method} is not one of ${allowed}` });
+  json(response, 405, { error: `method ${method} is not allowed; use ${allowed}` });
 }

@@ -11,10 +11,17 @@ import type { Store } from './store.ts';
 const VALUE_BYTES_MAX = 1024 * 1024;
 
 /**
- * `PUT | GET | DELETE /keys/:key`, the body being the value; `GET | POST /members`, `DELETE /members/:id`
- * (members.ts); `GET /status`; `GET /live` and `GET /ready` for whoever restarts it; `GET /metrics` for Prometheus; `GET /dump` for this replica's own applied state;
- * `GET /backup` for a backup of it. Any replica answers reads; a follower answers writes with 307 and the
- * leader's address.
+ * Creates the HTTP server of one replica. Its routes are:
+ *
+ * - `PUT | GET | DELETE /keys/:key` writes, reads or deletes a key. The body is the value.
+ * - `GET | POST /members` and `DELETE /members/:id` show or change the membership (see members.ts).
+ * - `GET /status` returns the replica's status.
+ * - `GET /live` and `GET /ready` are liveness and readiness probes for a supervisor.
+ * - `GET /metrics` returns Prometheus metrics.
+ * - `GET /dump` returns the state that this replica has applied.
+ * - `GET /backup` streams a backup.
+ *
+ * Every replica serves reads. A follower responds to writes with a 307 redirect to the leader.
  */
 export function kvServer(node: KvNode, store: Store, addresses: HttpAddresses): Server {
   let registry: Promise<Registry> | null = null;
@@ -23,7 +30,7 @@ export function kvServer(node: KvNode, store: Store, addresses: HttpAddresses): 
   });
 
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // Not through URL: it would take the key `..` for a step upwards.
+    // Do not parse the path with `URL`, which would treat the key `..` as a parent directory.
     const [path = '/', query = ''] = (request.url ?? '/').split('?', 2);
     const [, room, part] = /^\/([^/]+)(?:\/([^/]+))?$/.exec(path) ?? [];
     if (room === 'keys' && part !== undefined) await answerKey(request, response, decodePart(part));
@@ -53,11 +60,15 @@ export function kvServer(node: KvNode, store: Store, addresses: HttpAddresses): 
     }
   }
 
-  /** One that breaks off breaks the connection with it: `curl --fail` tells, and `kontiki restore` too. */
+  /**
+   * Streams a backup. If the backup fails partway, the connection is destroyed, so `curl --fail` reports an
+   * error. `kontiki restore` also detects the incomplete file.
+   */
   async function answerBackup(response: ServerResponse): Promise<void> {
     const backup = node.backup();
     try {
-      // What keeps it from being taken at all is told as an answer.
+      // Read the first chunk before sending headers, so that a backup that cannot start produces an error
+      // response.
       const head = await backup.next();
       if (head.done === true) return;
       response.writeHead(200, { 'content-type': 'application/octet-stream' }).write(head.value);

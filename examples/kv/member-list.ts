@@ -2,25 +2,35 @@ import { InvalidArgumentError } from 'commander';
 
 export interface KvMember {
   readonly id: string;
-  /** Where its Raft transport listens, `host:port`. */
+  /** The `host:port` address of the member's Raft transport. */
   readonly raft: string;
-  /** Where its HTTP face listens, `host:port`. */
+  /** The `host:port` address of the member's HTTP server. */
   readonly http: string;
 }
 
-/** A member that a joining replica asks first; its HTTP address is learnt from the cluster anyway. */
+/**
+ * An existing member that a joining replica contacts first. Its HTTP address is optional, because the cluster
+ * supplies it later.
+ */
 export type KvSeed = Omit<KvMember, 'http'> & { readonly http: string | null };
 
-/** Parses `n1=127.0.0.1:9001/127.0.0.1:8001,n2=...`: id, Raft address, HTTP address. */
+/**
+ * Parses a list such as `n1=127.0.0.1:9001/127.0.0.1:8001,n2=...`. Each item has an id, a Raft address and an
+ * HTTP address.
+ */
 export function parseMembers(text: string): KvMember[] {
   return text.split(',').map((part) => {
     const { id, raft, http } = parseOne(part, 'id=raftHost:port/httpHost:port');
-    if (http === null) throw new InvalidArgumentError(`${JSON.stringify(part)} lacks /httpHost:port`);
+    if (http === null)
+      throw new InvalidArgumentError(`${JSON.stringify(part)} is missing the /httpHost:port part`);
     return { id, raft, http };
   });
 }
 
-/** Parses `n1=127.0.0.1:9001,n2=...`: id, Raft address, and the HTTP address where it is written too. */
+/**
+ * Parses a list such as `n1=127.0.0.1:9001,n2=...`. Each item has an id, a Raft address and an optional HTTP
+ * address.
+ */
 export function parseSeeds(text: string): KvSeed[] {
   return text.split(',').map((part) => parseOne(part, 'id=raftHost:port[/httpHost:port]'));
 }

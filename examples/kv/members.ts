@@ -32,10 +32,15 @@ const changeSchema = z
   });
 
 /**
- * `GET /members` shows the configuration, the change under way and who asks to be let in. `POST /members`
- * carries out a change (its body is `changeMembership`'s argument), `DELETE /members/:id` removes one; both
- * answer with the new configuration once it is in force. `?expected=` names the configuration id that the
- * change was made for, `?timeoutMs=` bounds the wait.
+ * Handles the membership routes:
+ *
+ * - `GET /members` returns the configuration, the change in progress, and the replicas that have asked to
+ *   join.
+ * - `POST /members` makes a change. The body is the argument of `changeMembership`.
+ * - `DELETE /members/:id` removes one member.
+ *
+ * `POST` and `DELETE` respond with the new configuration once it is in effect. With `?expected=`, the change
+ * is made only if the current configuration has that id. `?timeoutMs=` limits how long the request waits.
  */
 export async function answerMembers(
   node: KvNode,
@@ -56,7 +61,7 @@ export async function answerMembers(
   json(response, 200, await node.changeMembership(change, optionsOf(asked.parameters)));
 }
 
-/** null when the request asks for no change. */
+/** Returns the membership change that the request asks for, or null if it asks for none. */
 async function changeOf(request: IncomingMessage, id: string | null): Promise<RequestedChange | null> {
   if (id !== null) return request.method === 'DELETE' ? { remove: [id] } : null;
   if (request.method !== 'POST') return null;
@@ -69,7 +74,8 @@ async function changeOf(request: IncomingMessage, id: string | null): Promise<Re
   }
   const checked = changeSchema.safeParse(parsed);
   if (!checked.success) throw new BadRequest(400, z.prettifyError(checked.error));
-  // What comes from JSON has no undefined properties; the schema's type does not know.
+  // The schema's type allows properties that are `undefined`, but parsed JSON never has any, so the cast is
+  // safe.
   return checked.data as RequestedChange;
 }
 

@@ -1,7 +1,10 @@
 import type { Registry } from 'prom-client';
 import type { KvNode } from './http-addresses.ts';
 
-/** Loaded by whoever asks for metrics: `prom-client` is installed apart (`npm install prom-client`), and nothing else needs it. */
+/**
+ * Creates the Prometheus registry. `prom-client` is imported lazily, because only `/metrics` needs it and it
+ * must be installed separately (`npm install prom-client`).
+ */
 export async function metricsRegistry(node: KvNode): Promise<Registry> {
   const [{ collectMetrics }, { default: client }] = await Promise.all([
     import('kontiki/prom-client'),

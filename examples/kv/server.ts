@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// One replica of the key-value server: Raft over TCP, its log on disk, an HTTP face.
+// Runs one replica of the key-value server, with Raft over TCP, its log on disk, and an HTTP API.
 import { once } from 'node:events';
 import { Command as CommandLine, InvalidArgumentError, Option } from 'commander';
 import { RaftNode, snapshotPolicy } from 'kontiki';
@@ -27,36 +27,42 @@ interface Options {
 }
 
 const program = new CommandLine('kv-server')
-  .description('One replica of a replicated key-value server.')
-  .requiredOption('--id <id>', "this replica's name in the cluster")
+  .description('Run one replica of a replicated key-value server.')
+  .requiredOption('--id <id>', "this replica's id in the cluster")
   .option(
     '--members <list>',
-    'first members of a new cluster, this one included: id=raftHost:port/httpHost:port,...',
+    'initial members of a new cluster, including this one: id=raftHost:port/httpHost:port,...',
     parseMembers,
   )
   .option(
     '--join <seeds>',
-    'to join an existing cluster: one of its members, or several: id=raftHost:port[/httpHost:port],...',
+    'join an existing cluster through one or more of its members: id=raftHost:port[/httpHost:port],...',
     parseSeeds,
   )
-  .option('--raft <host:port>', 'where the Raft transport listens; with --join', parseAddress)
-  .option('--http <host:port>', 'where the HTTP face listens; with --join', parseAddress)
   .option(
-    '--listen <host:port>',
-    'where the Raft transport listens, if others reach it at another address, as through a proxy',
+    '--raft <host:port>',
+    "address of this replica's Raft transport (required with --join)",
     parseAddress,
   )
-  .requiredOption('--dir <directory>', 'where this replica keeps its log and snapshots')
-  .addOption(
-    new Option('--backend <name>', 'how the log is stored').choices(['files', 'level']).default('files'),
+  .option('--http <host:port>', "address of this replica's HTTP server (required with --join)", parseAddress)
+  .option(
+    '--listen <host:port>',
+    'address that the Raft transport listens on, if other replicas reach it at a different one, such as a proxy',
+    parseAddress,
   )
-  .option('--snapshot-entries <n>', 'a snapshot after every n entries', parseCount, 10_000)
+  .requiredOption('--dir <directory>', "directory for this replica's log and snapshots")
+  .addOption(
+    new Option('--backend <name>', 'storage backend for the log')
+      .choices(['files', 'level'])
+      .default('files'),
+  )
+  .option('--snapshot-entries <n>', 'take a snapshot every n entries', parseCount, 10_000)
   .option(
     '--clock-drift <ratio>',
-    'by how much the clocks of the members may drift apart, such as 0.1; then reads are by a lease',
+    'enable lease reads, assuming that member clocks drift apart by at most this ratio, such as 0.1',
     parseRatio,
   )
-  .option('--log-level <level>', 'pino level: trace, debug, info, warn, error, silent', 'info')
+  .option('--log-level <level>', 'pino log level: trace, debug, info, warn, error, silent', 'info')
   .action((options: Options) => serve(options));
 
 async function serve(options: Options): Promise<void> {
@@ -97,18 +103,21 @@ async function serve(options: Options): Promise<void> {
   logger.info({ http: self.http, raft: self.raft, dir: options.dir }, `kv replica ${self.id} is up`);
 }
 
-/** Who this process is, by one of the two ways into a cluster. */
+/**
+ * Returns this replica's id and addresses, from `--members` for a new cluster or from `--raft` and `--http`
+ * when joining.
+ */
 function selfOf({ id, members, join, raft, http }: Options): KvMember {
   if ((members === undefined) === (join === undefined)) {
     throw new Error('expected either --members (a new cluster) or --join (an existing one)');
   }
   if (members === undefined) {
-    if (raft === undefined || http === undefined) throw new Error('--join needs --raft and --http as well');
+    if (raft === undefined || http === undefined) throw new Error('--join also requires --raft and --http');
     return { id, raft, http };
   }
   const self = members.find((member) => member.id === id);
   if (self === undefined) {
-    throw new Error(`--id ${id} is none of the members ${members.map((member) => member.id).join(', ')}`);
+    throw new Error(`--id ${id} is not one of the members ${members.map((member) => member.id).join(', ')}`);
   }
   return self;
 }
@@ -128,7 +137,9 @@ function parseCount(text: string): number {
 function parseRatio(text: string): number {
   const ratio = Number(text);
   if (text.trim() === '' || !(ratio >= 0 && ratio < 1)) {
-    throw new InvalidArgumentError(`expected a ratio from 0 to below 1, found ${JSON.stringify(text)}`);
+    throw new InvalidArgumentError(
+      `expected a ratio of at least 0 and less than 1, found ${JSON.stringify(text)}`,
+    );
   }
   return ratio;
 }

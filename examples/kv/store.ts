@@ -4,17 +4,20 @@ export type Command =
   | { readonly kind: 'put'; readonly key: string; readonly value: string }
   | { readonly kind: 'delete'; readonly key: string };
 
-/** What was there before: null when nothing was. */
+/** The result of a command: the key's previous value, or null if it had none. */
 export type Result = { readonly previous: string | null };
 
 export type Query = { readonly kind: 'get'; readonly key: string } | { readonly kind: 'dump' };
 
 type Entry = readonly [key: string, value: string];
 
-/** Small lines are sent together: a chunk costs a write and a checksum of its own. */
+/** Lines are batched into chunks of about this size, because each chunk costs a write and a checksum. */
 const CHUNK_CHARACTERS = 64 * 1024;
 
-/** The replicated map: this is all a program has to bring. */
+/**
+ * The replicated state machine: a map from keys to values. It is the only part that an application has to
+ * supply.
+ */
 export class Store implements StateMachine<Command, Result, Query, string | null> {
   #values = new Map<string, string>();
 
@@ -30,17 +33,21 @@ export class Store implements StateMachine<Command, Result, Query, string | null
   }
 
   /**
-   * The state as of this call, while `apply` goes on: the list of entries is copied now and written out
-   * later. The strings are shared, so the copy costs two references for each key.
+   * Returns the state as of this call, even though `apply` keeps running while the chunks are read. The list
+   * of entries is copied now and serialized later. The strings are shared, so the copy costs two references
+   * per key.
    *
-   * One JSON line for each entry, in the map's own order. That is the same on every replica, also after a
-   * restore, so replicas write the same bytes at the same index, and a transfer goes on under another leader.
+   * The format is one JSON line per entry, in the map's insertion order. That order is the same on every
+   * replica, even after a restore. All replicas therefore produce identical bytes at the same log index,
+   * which lets a new leader resume an interrupted snapshot transfer.
    */
   snapshot(): Iterable<Uint8Array> {
     return linesOf([...this.#values]);
   }
 
-  /** Replaces the state once all of the snapshot has been read; one that breaks off changes nothing. */
+  /**
+   * Replaces the state after reading the complete snapshot. If reading fails partway, the state is unchanged.
+   */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const values = new Map<string, string>();
     const decoder = new TextDecoder('utf-8', { fatal: true });
@@ -50,14 +57,16 @@ export class Store implements StateMachine<Command, Result, Query, string | null
       rest = lines.pop() ?? '';
       for (const line of lines) values.set(...(JSON.parse(line) as Entry));
     };
-    // Chunks end anywhere, also within a line or a character.
+    // A chunk can end anywhere, even in the middle of a line or a multi-byte character.
     for await (const chunk of chunks) take(decoder.decode(chunk, { stream: true }));
     take(decoder.decode());
-    if (rest !== '') throw new Error(`the snapshot ends within a line: ${rest.slice(0, 80)}`);
+    if (rest !== '') throw new Error(`the snapshot ends in the middle of a line: ${rest.slice(0, 80)}`);
     this.#values = values;
   }
 
-  /** Everything this replica has applied, as JSON with sorted keys; perhaps behind the leader. */
+  /**
+   * Returns the state that this replica has applied, as JSON with sorted keys. It may lag behind the leader.
+   */
   dump(): string {
     return JSON.stringify(Object.fromEntries([...this.#values].sort(([a], [b]) => (a < b ? -1 : 1))));
   }

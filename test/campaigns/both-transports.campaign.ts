@@ -6,9 +6,9 @@ const release = await firstRelease();
 if (release === null) throw new Error(noHistory);
 const first: typeof present = await import(`${release}/dist/src/transport/index.js`);
 
-// Each endpoint of a world is of the other release than the one before.
+// Successive endpoints in a test alternate between the first release and the current code.
 for (const begins of [first, present]) {
-  const name = begins === first ? 'first and present' : 'present and first';
+  const name = begins === first ? 'first and current release' : 'current and first release';
   first.addressingConformance({ describe, it }, `${name} TCP`, () => {
     let next = begins;
     return {

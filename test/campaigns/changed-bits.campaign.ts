@@ -19,9 +19,10 @@ const FLIPS = Number(process.env.KONTIKI_FLIPS ?? 200);
 const seed = Number(process.env.KONTIKI_SEED ?? 1);
 
 /**
- * One bit of one file, each file as likely as another, is turned round; not of what was put aside, which nobody reads.
+ * Flips one random bit in one file under `directory`. Each file is equally likely. Quarantined files are
+ * skipped, because they are never read.
  *
- * @returns where.
+ * @returns A description of the file and the byte offset.
  */
 function flipIn(directory: string, integer: (from: number, to: number) => number): string {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true })
@@ -43,7 +44,7 @@ function flipIn(directory: string, integer: (from: number, to: number) => number
 }
 
 it.each(['files', 'level'] as const)(
-  `${FLIPS} changed bits on stopped replicas lose nothing: %s`,
+  `${FLIPS} bit flips on stopped replicas lose no acknowledged write: %s`,
   async (backend) => {
     const { integer } = seeded(seed);
     const directory = mkdtempSync(join(tmpdir(), 'kontiki-bits-'));
@@ -64,11 +65,11 @@ it.each(['files', 'level'] as const)(
         try {
           await cluster.open(victim);
         } catch (error) {
-          // Anything else is a crash without a clear message.
+          // Any other error counts as a crash without a clear message.
           if (!(error instanceof StorageRefused))
-            throw new Error(`${victim} with ${where}`, { cause: error });
+            throw new Error(`${victim} failed to open after a bit flip in ${where}`, { cause: error });
           expect(error.message, where).toMatch(new RegExp(`${directory}|replica ${victim}`));
-          count(`${kind}: refused as ${error.reason}, emptied, came back as another server`);
+          count(`${kind}: refused as ${error.reason}, wiped, rejoined as a new server`);
           rmSync(cluster.directoryOf(victim), { recursive: true });
           await cluster.open(victim);
           await cluster.whole(victim);
@@ -78,7 +79,7 @@ it.each(['files', 'level'] as const)(
         const { node, outcomes = [] } = cluster.running.get(victim) ?? {};
         const isFound = (node?.metrics().raft_damage_found_total ?? 0) > 0;
         if (isFound) expect(outcomes, where).not.toEqual([]);
-        count(`${kind}: ${outcomes.join(', ') || 'of no consequence'}`);
+        count(`${kind}: ${outcomes.join(', ') || 'no effect'}`);
         await cluster.write(20);
       }
       for (const id of ids) {

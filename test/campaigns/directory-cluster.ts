@@ -6,7 +6,7 @@ import { memoryNetwork } from '../../src/transport/index.ts';
 export const ids = ['n1', 'n2', 'n3'] as const;
 export type Id = (typeof ids)[number];
 
-/** Numbers, in the order in which they were first added. */
+/** A state machine that holds a set of numbers, in insertion order. */
 class Numbers {
   readonly held = new Set<number>();
 
@@ -34,14 +34,14 @@ class Numbers {
 export interface Running {
   readonly node: RaftNode<number, number, undefined, number>;
   readonly numbers: Numbers;
-  /** What became of damage that it found, each time. */
+  /** How each case of damage that this replica found was resolved. */
   readonly outcomes: string[];
 }
 
-/** Three nodes of this process, each on a real directory; small segments and many snapshots. */
+/** Three nodes in this process, each on a real directory, with small segments and frequent snapshots. */
 export class DirectoryCluster {
   readonly running = new Map<Id, Running>();
-  /** Proposed and acknowledged. */
+  /** The numbers whose proposals were acknowledged. */
   readonly acknowledged: number[] = [];
   readonly #network = memoryNetwork();
   readonly #directory: string;
@@ -73,9 +73,9 @@ export class DirectoryCluster {
       raft: { electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600, heartbeatIntervalMs: 40 },
     });
     const running: Running = { node, numbers, outcomes: [] };
-    node.on('damage-repaired', ({ by }) => running.outcomes.push(`made whole by ${by}`));
+    node.on('damage-repaired', ({ by }) => running.outcomes.push(`repaired by ${by}`));
     node.on('damage-covered', () => running.outcomes.push('covered by its snapshot'));
-    node.on('storage-put-aside', () => running.outcomes.push('put aside, came back as another server'));
+    node.on('storage-put-aside', () => running.outcomes.push('quarantined, rejoined as a new server'));
     this.running.set(id, running);
     return running;
   }
@@ -85,12 +85,16 @@ export class DirectoryCluster {
     this.running.delete(id);
   }
 
-  /** One after another, through whoever leads; what is not acknowledged is not tried again. */
+  /**
+   * Proposes new numbers to the current leader, one at a time, until `count` are acknowledged. A failed
+   * number is not retried.
+   */
   async write(count: number): Promise<void> {
     const until = this.acknowledged.length + count;
     const givesUpAt = performance.now() + 60_000;
     while (this.acknowledged.length < until) {
-      if (performance.now() > givesUpAt) throw new Error(`nobody takes writes: ${this.describe()}`);
+      if (performance.now() > givesUpAt)
+        throw new Error(`timed out waiting for a replica to accept writes: ${this.describe()}`);
       const leader = [...this.running.values()].find(({ node }) => node.status().role === 'leader');
       this.#lastNumber += 1;
       const number = this.#lastNumber;
@@ -108,8 +112,8 @@ export class DirectoryCluster {
   }
 
   /**
-   * It holds all that was acknowledged, lacks nothing, and is a voter; and the change that made it one has ended:
-   * in the middle of it the loss of one more would be too many.
+   * Waits until the replica `id` is an undamaged voter that holds every acknowledged number. Also waits for
+   * any membership change to finish, because the cluster cannot tolerate losing another replica during one.
    */
   async whole(id: Id): Promise<void> {
     const givesUpAt = performance.now() + 60_000;
@@ -126,7 +130,7 @@ export class DirectoryCluster {
         });
         if (damage === null && isVoter && isSettled && this.missingOn(one).length === 0) return;
       }
-      if (performance.now() > givesUpAt) throw new Error(`${id} does not come back: ${this.describe()}`);
+      if (performance.now() > givesUpAt) throw new Error(`${id} did not recover in time: ${this.describe()}`);
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
   }

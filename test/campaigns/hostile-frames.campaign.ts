@@ -9,13 +9,13 @@ it.each([
   { link: 'plain', as: 'client' },
   { link: 'encrypted', as: 'peer' },
   { link: 'encrypted', as: 'client' },
-] as const)('hostile frames at a $link port, as a $as', async ({ link, as }) => {
+] as const)('hostile frames from a $as over $link connections leak nothing', async ({ link, as }) => {
   const { growthBytes, stats, envelopes, entries, leaks } = await assault({ link, as, frames, seed });
   const reasons = Object.entries({ ...stats.refusals, 'bad frame': stats.badFrames });
   console.log(
-    `${frames.toLocaleString('en')} frames at a ${link} port, as a ${as} (seed ${seed}): ` +
+    `${frames.toLocaleString('en')} frames from a ${as} over ${link} connections (seed ${seed}): ` +
       `${reasons.map(([reason, times]) => `${reason} ${times}`).join(', ')}; ` +
-      `${envelopes} messages and ${entries} entries came through, memory ${(growthBytes / 2 ** 20).toFixed(1)} MiB more`,
+      `${envelopes} messages and ${entries} entries were delivered, memory grew by ${(growthBytes / 2 ** 20).toFixed(1)} MiB`,
   );
   expect(growthBytes).toBeLessThan(4 << 20);
   expect(leaks).toBe(0);

@@ -10,7 +10,7 @@ const KILLS = Number(process.env.KONTIKI_KILLS ?? 50);
 const seed = Number(process.env.KONTIKI_SEED ?? 1);
 
 it.each(['files', 'level'] as const)(
-  `${KILLS} replicas killed under load lose nothing: %s`,
+  `killing a random replica ${KILLS} times under load loses no acknowledged write: %s`,
   async (backend) => {
     const { integer } = seeded(seed);
     const directory = mkdtempSync(join(tmpdir(), 'kontiki-kills-'));
@@ -22,7 +22,7 @@ it.each(['files', 'level'] as const)(
       let leaders = 0;
       for (let kill = 0; kill < KILLS; kill += 1) {
         const before = writer.acknowledged.size;
-        await eventually('writes go on', 30_000, async () =>
+        await eventually('writes are acknowledged', 30_000, async () =>
           writer.acknowledged.size > before + 20 ? true : null,
         );
         const leader = await cluster.leader();
@@ -30,11 +30,11 @@ it.each(['files', 'level'] as const)(
         if (victim === leader) leaders += 1;
         await cluster.kill(victim);
         const atKill = writer.acknowledged.size;
-        await eventually('writes go on without it', 30_000, async () =>
+        await eventually('writes are acknowledged after the kill', 30_000, async () =>
           writer.acknowledged.size > atKill + 10 ? true : null,
         );
         cluster.spawn(victim);
-        await eventually(`${victim} is back`, 30_000, () => cluster.ask(victim, '/status'));
+        await eventually(`${victim} has restarted`, 30_000, () => cluster.ask(victim, '/status'));
       }
       writer.stop();
       await writing;

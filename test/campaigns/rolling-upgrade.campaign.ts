@@ -12,7 +12,7 @@ const seed = Number(process.env.KONTIKI_SEED ?? 1);
 const CLIENTS = 8;
 
 it.each(['files', 'level'] as const)(
-  `${ROUNDS} rolling upgrades from the first release under load, and back again, lose nothing: %s`,
+  `${ROUNDS} rolling downgrades to the first release and upgrades back, under load, lose no acknowledged write: %s`,
   async (backend) => {
     const release = await firstRelease();
     if (release === null) throw new Error(noHistory);
@@ -24,24 +24,24 @@ it.each(['files', 'level'] as const)(
     const acknowledged = (): number => writers.reduce((sum, writer) => sum + writer.acknowledged.size, 0);
     const goesOn = async (what: string): Promise<void> => {
       const before = acknowledged();
-      await eventually(`writes go on ${what}`, 30_000, async () =>
+      await eventually(`writes are acknowledged ${what}`, 30_000, async () =>
         acknowledged() > before + 100 ? true : null,
       );
     };
     try {
       await cluster.leader();
       const writing = Promise.all(writers.map((writer) => writer.run()));
-      await goesOn('at first');
+      await goesOn('at the start');
       for (let round = 0; round < ROUNDS; round += 1) {
         for (const server of [first, undefined]) {
-          const release = server === undefined ? 'this release' : 'the first one';
+          const release = server === undefined ? 'this release' : 'the first release';
           for (const { id } of cluster.members) {
-            // As an operator stops it, or as it dies.
+            // Stop the replica gracefully or kill it, at random.
             await cluster.kill(id, integer(0, 2) === 0 ? 'SIGTERM' : 'SIGKILL');
             await goesOn(`without ${id}`);
             cluster.spawn(id, server);
-            await eventually(`${id} is back`, 30_000, () => cluster.ask(id, '/status'));
-            await goesOn(`with ${id} of ${release}`);
+            await eventually(`${id} has restarted`, 30_000, () => cluster.ask(id, '/status'));
+            await goesOn(`with ${id} running ${release}`);
           }
         }
       }
@@ -54,10 +54,10 @@ it.each(['files', 'level'] as const)(
         expect(lost, `acknowledged writes lost on ${id}`).toEqual([]);
       }
       const refused = cluster.output.filter((text) => /transport: (refused|bad frame)/.test(text));
-      expect(refused, 'what one release refused of the other').toEqual([]);
+      expect(refused, 'connections or frames that one release refused from the other').toEqual([]);
       const gap = Math.max(...writers.map((writer) => writer.longestGapMs));
       console.log(
-        `${backend}, seed ${seed}: ${acknowledged()} writes acknowledged through ${6 * ROUNDS} changes of the release, ` +
+        `${backend}, seed ${seed}: ${acknowledged()} writes acknowledged through ${6 * ROUNDS} release changes, ` +
           `longest gap ${Math.round(gap)} ms`,
       );
     } finally {

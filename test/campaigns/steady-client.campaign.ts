@@ -5,7 +5,7 @@ import { expectExactlyOnce, TriedCluster } from '../client/tried-cluster.ts';
 const KILLS = Number(process.env.KONTIKI_KILLS ?? 5);
 const GAP_MS_MAX = 1500;
 
-it(`a client process writes through ${KILLS} killed leaders, restarts, new certificates and new addresses`, async () => {
+it(`a client process keeps writing through ${KILLS} leader kills, restarts, new certificates and new addresses`, async () => {
   const cluster = await TriedCluster.start(16);
   const gaps: string[] = [];
   let longestMs = 0;
@@ -26,10 +26,10 @@ it(`a client process writes through ${KILLS} killed leaders, restarts, new certi
     }
     await step('rolling restart', () => cluster.restartAll({ isMoved: false }));
     cluster.renewCertificates();
-    await step('new certificates, and another address for each', () => cluster.restartAll({ isMoved: true }));
+    await step('new certificates and new addresses', () => cluster.restartAll({ isMoved: true }));
     const told = await cluster.outcome();
     const writes = Object.values(told.acknowledged).reduce((sum, number) => sum + number, 0);
-    console.log(`${writes} writes, each there exactly once. Longest gaps: ${gaps.join(', ')}`);
+    console.log(`${writes} writes, each applied exactly once. Longest gaps: ${gaps.join(', ')}`);
     expectExactlyOnce(told);
     expect(longestMs).toBeLessThan(GAP_MS_MAX);
   } finally {

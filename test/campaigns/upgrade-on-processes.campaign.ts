@@ -7,10 +7,10 @@ import { firstRelease, noHistory } from '../promises/first-release.ts';
 
 const root = join(import.meta.dirname, '../..');
 
-it('an upgrade from the first release and back, judged at every step, refuses and loses nothing', async () => {
+it('a rolling upgrade from the first release and back violates no invariant and fails no operation', async () => {
   const release = await firstRelease();
   if (release === null) throw new Error(noHistory);
-  // Replicas run compiled.
+  // Import from the build, because the replica processes run compiled code.
   const { runOnProcesses } = (await import(
     join(root, 'dist/lab/world/processes/run-scenario.js')
   )) as typeof built;
@@ -24,6 +24,6 @@ it('an upgrade from the first release and back, judged at every step, refuses an
   expect(result.violation).toBeNull();
   expect(result.operations).toMatchObject({ failed: 0, unknown: 0 });
   console.log(
-    `${result.operations.acknowledged} operations, none for longer than ${result.longestUnavailableMs} ms`,
+    `${result.operations.acknowledged} operations acknowledged, longest unavailability ${result.longestUnavailableMs} ms`,
   );
 });

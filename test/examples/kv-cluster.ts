@@ -10,12 +10,12 @@ import { Line } from './line.ts';
 
 const SERVER = fileURLToPath(new URL('../../dist/examples/kv/server.js', import.meta.url));
 
-/** How a replica comes into the cluster, as its command line says it. */
+/** The command-line flags that make a replica bootstrap or join the cluster. */
 type Entrance = readonly string[];
 
-/** Replicas of examples/kv as real processes: three at first, more by `join`. */
+/** A cluster of examples/kv replicas, each in a real process. It starts with three, and `join` adds more. */
 export class KvCluster {
-  /** Those that are asked; whoever was replaced is taken out. */
+  /** The replicas that tests send requests to. `waitForExit` removes a replica from this list. */
   members: readonly KvMember[];
   readonly output: string[] = [];
   readonly #directory: string;
@@ -38,7 +38,7 @@ export class KvCluster {
     return KvCluster.startOn(directory, backend, await membersOn(['n1', 'n2', 'n3']), flags);
   }
 
-  /** On directories that may be there already. */
+  /** Starts a cluster with the given members. Their data directories may already exist. */
   static startOn(
     directory: string,
     backend: 'files' | 'level',
@@ -53,7 +53,7 @@ export class KvCluster {
     return cluster;
   }
 
-  /** As `start`, and what one replica sends to another passes a line that can be cut. */
+  /** Like `start`, but Raft traffic to each replica goes through a proxy that the test can block. */
   static async startOnLines(directory: string, flags: readonly string[]): Promise<KvCluster> {
     const members = await membersOn(['n1', 'n2', 'n3']);
     const behind = await freePorts(members.length);
@@ -67,7 +67,7 @@ export class KvCluster {
     return cluster;
   }
 
-  /** Nothing that is sent to these replicas comes through any more. */
+  /** Blocks all Raft traffic to the given replicas. */
   cutLinesTo(...ids: readonly string[]): void {
     for (const id of ids) this.#lines.get(id)?.cut();
   }
@@ -76,23 +76,32 @@ export class KvCluster {
     for (const line of this.#lines.values()) line.mend();
   }
 
-  /** Starts a process on a directory of its own, which asks the member `seedId`. It is asked for nothing. */
+  /**
+   * Starts a process that uses the directory `name` and asks the member `seedId` to join as `id`. It is not
+   * added to `members`, so tests send it no requests.
+   */
   async startBeside(name: string, id: string, seedId: string): Promise<void> {
     const [self] = await membersOn([id]);
-    if (self === undefined) throw new Error('no ports');
+    if (self === undefined) throw new Error('no free ports');
     this.#start(name, { id, directory: name, entrance: this.#joining(self, seedId) });
   }
 
-  /** Starts a replica that knows itself and one seed, by its Raft address alone. */
+  /**
+   * Starts a new replica that knows only the Raft address of the member `seedId`, and adds it to `members`.
+   */
   async join(id: string, seedId: string): Promise<void> {
     const [self] = await membersOn([id]);
-    if (self === undefined) throw new Error('no ports');
+    if (self === undefined) throw new Error('no free ports');
     this.#entrances.set(id, this.#joining(self, seedId));
     this.members = [...this.members, self];
     this.spawn(id);
   }
 
-  /** With the flags of its first start. @param server - the program, which may be that of another release. */
+  /**
+   * Starts or restarts a replica with its original flags.
+   *
+   * @param server - The path of the server program, which may be from another release.
+   */
   spawn(id: string, server = SERVER): void {
     this.#start(id, { id, directory: id, entrance: this.#entrances.get(id) ?? [] }, server);
   }
@@ -105,7 +114,7 @@ export class KvCluster {
     await gone;
   }
 
-  /** Stands still, as `SIGSTOP` makes it, until `resume`. */
+  /** Pauses the replica's process with `SIGSTOP` until `resume` is called. */
   pause(id: string): void {
     this.#children.get(id)?.kill('SIGSTOP');
   }
@@ -114,19 +123,25 @@ export class KvCluster {
     this.#children.get(id)?.kill('SIGCONT');
   }
 
-  /** A killed replica loses its disk; `returnOfTheOld` finds it again. */
+  /**
+   * Simulates disk loss for a killed replica by renaming its directory. `startOnWipedDisk` can still use the
+   * old data.
+   */
   async wipe(id: string): Promise<void> {
     await rename(join(this.#directory, id), join(this.#directory, `${id}.old`));
   }
 
-  /** Starts a process beside the others, on the disk that a wiped replica lost. @returns its exit code. */
+  /**
+   * Starts an extra process on the directory that `wipe` took from the replica `id`, and returns its exit
+   * code.
+   */
   async returnOfTheOld(id: string, seedId: string, withinMs: number): Promise<number | null> {
     const name = `${id}.old`;
     await this.startBeside(name, id, seedId);
     return this.ended(name, withinMs);
   }
 
-  /** The exit code of a replica that ends by itself; it is asked for nothing any more. */
+  /** Waits for a replica to exit by itself, removes it from `members`, and returns its exit code. */
   async ended(id: string, withinMs: number): Promise<number | null> {
     const child = this.#children.get(id);
     if (child === undefined) throw new Error(`${id} was never started`);
@@ -140,7 +155,7 @@ export class KvCluster {
     for (const line of this.#lines.values()) line.close();
   }
 
-  /** What a replica answers; null while it is down. */
+  /** Sends a GET request to a replica and returns the JSON response, or null if the request fails. */
   async ask<T>(id: string, path: string): Promise<T | null> {
     const member = this.members.find((m) => m.id === id);
     try {
@@ -155,7 +170,10 @@ export class KvCluster {
     return this.ask(id, '/status');
   }
 
-  /** The member that answers a write sent to `id`: itself, or where its answer redirects to. */
+  /**
+   * Sends a write to `id` and returns the leader that the response indicates: `id` itself, or the redirect
+   * target.
+   */
   async leaderToldBy(id: string): Promise<string | undefined> {
     const member = this.members.find((m) => m.id === id);
     const response = await fetch(`http://${member?.http}/keys/probe`, {
@@ -170,8 +188,10 @@ export class KvCluster {
   }
 
   /**
-   * Changes the membership through the replica `at`, again for as long as it is refused because another
-   * change is not finished, or the leader is new. @throws Error with what was answered instead.
+   * Changes the membership through the replica `at`. Retries on a 503, and while the change is refused
+   * because another change is in progress or the leader is new.
+   *
+   * @throws Error containing the response, if the change fails for any other reason.
    */
   async changeMembers(
     at: string,
@@ -196,9 +216,12 @@ export class KvCluster {
     });
   }
 
-  /** The replica that says it leads, in the highest term; waits for one. */
+  /**
+   * Waits until a replica reports that it is the leader, and returns its id. If several do, the highest term
+   * wins.
+   */
   async leader(withinMs = 60_000): Promise<string> {
-    return eventually('a replica leads', withinMs, async () => {
+    return eventually('a leader is elected', withinMs, async () => {
       let found: { id: string; term: number } | null = null;
       for (const { id } of this.members) {
         const status = await this.status(id);
@@ -208,7 +231,10 @@ export class KvCluster {
     });
   }
 
-  /** What each member holds, once all have applied equally much. Only while nobody writes. */
+  /**
+   * Waits until all members have the same applied index, and returns each member's values. Stop all writers
+   * first.
+   */
   async agreedValues(): Promise<Map<string, Readonly<Record<string, string>>>> {
     return eventually('all replicas agree', 60_000, async () => {
       const ids = this.members.map(({ id }) => id);
@@ -222,7 +248,7 @@ export class KvCluster {
 
   #joining({ raft, http }: KvMember, seedId: string): Entrance {
     const seed = this.members.find((member) => member.id === seedId);
-    if (seed === undefined) throw new Error(`no seed ${seedId}`);
+    if (seed === undefined) throw new Error(`the seed ${seedId} is not a member`);
     return ['--join', `${seed.id}=${seed.raft}`, '--raft', raft, '--http', http];
   }
 
@@ -263,7 +289,11 @@ function hasEnded(child: ChildProcess): boolean {
   return child.exitCode !== null || child.signalCode !== null;
 }
 
-/** Asks until the answer is not null. @throws Error naming `what` when the time is over. */
+/**
+ * Polls until the result is not null, and returns that result.
+ *
+ * @throws Error containing `description` if `withinMs` passes first.
+ */
 export async function eventually<T>(
   what: string,
   withinMs: number,
@@ -273,7 +303,7 @@ export async function eventually<T>(
   for (;;) {
     const answer = await ask();
     if (answer !== null) return answer;
-    if (performance.now() > until) throw new Error(`not within ${withinMs} ms: ${what}`);
+    if (performance.now() > until) throw new Error(`timed out after ${withinMs} ms waiting until: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }

@@ -15,7 +15,7 @@ type Entrance = Pick<RaftNodeOptions<Command, Result, Query, string | null>, 'bo
 
 const fast = { electionTimeoutMinMs: 200, electionTimeoutMaxMs: 400, heartbeatIntervalMs: 20 };
 
-/** One replica of the example with its HTTP face, in this process. */
+/** One replica of the example, with its HTTP server, running in the test process. */
 class Replica {
   readonly node: KvNode;
   readonly http: string;
@@ -37,7 +37,8 @@ class Replica {
       raft: fast,
       ...entrance,
     });
-    // What the flags would say; the address is known only once the server listens.
+    // The addresses that the flags would supply. The list is empty, because the port is only known once the
+    // server listens.
     const known: { id: string; raft: string; http: string }[] = [];
     const server = kvServer(node, store, new HttpAddresses(node, known)).listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -67,7 +68,7 @@ class Replica {
   }
 }
 
-/** Whatever of it there is. */
+/** The JSON body of a response. Which fields are present depends on the route and the outcome. */
 interface Told {
   readonly error?: string;
   readonly reason?: string;
@@ -106,13 +107,13 @@ const join: Entrance = { join: { seeds: [{ id: 'a', address: 'a' }] } };
 
 async function newcomer(id: string): Promise<Replica> {
   const replica = await opened(id, join);
-  await eventually(`${id} asks to be let in`, 10_000, async () =>
+  await eventually(`${id} has asked to join`, 10_000, async () =>
     leader.node.status().newcomers.some((one) => one.id === id) ? true : null,
   );
   return replica;
 }
 
-describe('a request for another membership is refused with 400 and what was expected', () => {
+describe('a malformed membership request gets status 400 and a description of the expected input', () => {
   it.each([
     ['POST', '/members', 'add n4', 'expected JSON such as {"add":[{"id":"n4"}]}'],
     ['POST', '/members', '{}', 'expected at least one of add, promote, demote, remove, replace, update'],
@@ -127,7 +128,7 @@ describe('a request for another membership is refused with 400 and what was expe
   });
 });
 
-describe('a change that the cluster refuses is answered with 409 and its reason', () => {
+describe('a membership change that the cluster refuses gets status 409 and the reason', () => {
   it.each([
     ['DELETE', '/members/nobody', undefined, 'unknown-member'],
     ['DELETE', '/members/a', undefined, 'no-voters-left'],
@@ -141,7 +142,7 @@ describe('a change that the cluster refuses is answered with 409 and its reason'
   });
 });
 
-it('a member is added, listed, promoted and removed, and each answer is the configuration in force', async () => {
+it('a member can be added, listed, promoted and removed, and each response is the current configuration', async () => {
   await newcomer('b');
   const waiting = await leader.ask('GET', '/members');
   expect(waiting.told.newcomers).toMatchObject([{ id: 'b', answer: 'waiting-for-operator' }]);
@@ -157,10 +158,10 @@ it('a member is added, listed, promoted and removed, and each answer is the conf
   expect(removed.told.voters?.map(({ id }) => id)).toEqual(['a']);
 });
 
-it('a member that joined later redirects to the leader, whose address stands in the membership', async () => {
+it('a member that joined later redirects to the leader, using the address in the membership metadata', async () => {
   const other = await newcomer('b');
   await leader.ask('POST', '/members', '{"add":[{"id":"b"}]}');
-  await eventually('b knows its leader', 10_000, async () => other.node.status().leader);
+  await eventually('b knows the leader', 10_000, async () => other.node.status().leader);
   for (const [method, path] of [
     ['DELETE', '/members/b?timeoutMs=100'],
     ['PUT', '/keys/k'],
@@ -171,7 +172,7 @@ it('a member that joined later redirects to the leader, whose address stands in 
   }
 });
 
-it('a change that does not end in time is answered with 504, shows as under way, and keeps others out', async () => {
+it('a membership change that times out gets status 504, is listed as in progress, and blocks other changes', async () => {
   const gone = await newcomer('b');
   await gone.close();
   open.delete(gone);
@@ -184,9 +185,11 @@ it('a change that does not end in time is answered with 504, shows as under way,
   expect(refused.told.reason).toBe('change-in-progress');
 });
 
-it('another method on /members is answered with 405 and those that there are', async () => {
-  expect((await leader.ask('PUT', '/members', '')).told.error).toBe('PUT is not one of GET, POST');
+it('an unsupported method on /members gets status 405 and the list of allowed methods', async () => {
+  expect((await leader.ask('PUT', '/members', '')).told.error).toBe(
+    'method PUT is not allowed; use GET, POST',
+  );
   const { status, told } = await leader.ask('GET', '/members/a');
   expect(status).toBe(405);
-  expect(told.error).toBe('GET is not one of DELETE');
+  expect(told.error).toBe('method GET is not allowed; use DELETE');
 });

@@ -13,7 +13,7 @@ async function* inPieces(bytes: Uint8Array, length: number): AsyncGenerator<Uint
 
 const entries = { plain: 'value', 'new\nline': '"quoted"\n', ключ: '值 🦆', empty: '', lone: '\ud800' };
 
-it('a snapshot holds the state as of the call, whatever is applied while it is read', () => {
+it('a snapshot holds the state as of the call, even if commands are applied while it is read', () => {
   const store = storeOf(entries);
   const before = Buffer.concat([...store.snapshot()]);
   const late = store.snapshot();
@@ -25,18 +25,19 @@ it('a snapshot holds the state as of the call, whatever is applied while it is r
 });
 
 it.each([1, 2, 3, 7, 1_000_000])(
-  'a snapshot in pieces of %i bytes restores the same state',
+  'a snapshot read in chunks of %i bytes restores the same state',
   async (length) => {
     const content = Buffer.concat([...storeOf(entries).snapshot()]);
     const restored = storeOf({ old: 'gone' });
     await restored.restore(inPieces(content, length));
     expect(restored.dump()).toBe(storeOf(entries).dump());
-    // So that a transfer goes on under another leader, which restored the state, perhaps, instead of applying it.
+    // The bytes must be identical, so that a new leader that restored its state can resume a snapshot
+    // transfer.
     expect(Buffer.concat([...restored.snapshot()])).toEqual(content);
   },
 );
 
-it('a large store is snapshot in several chunks', async () => {
+it('the snapshot of a large store has several chunks', async () => {
   const store = new Store();
   for (let i = 0; i < 3_000; i += 1) store.apply({ kind: 'put', key: `${i}`, value: 'x'.repeat(100) });
   const chunks = [...store.snapshot()];
@@ -46,16 +47,18 @@ it('a large store is snapshot in several chunks', async () => {
   expect(restored.dump()).toBe(store.dump());
 });
 
-it('the snapshot of an empty store empties another', async () => {
+it('restoring the snapshot of an empty store clears the state', async () => {
   const restored = storeOf(entries);
   await restored.restore(inPieces(Buffer.concat([...new Store().snapshot()]), 10));
   expect(restored.dump()).toBe('{}');
 });
 
-it('a snapshot that breaks off, or ends within a line, changes nothing', async () => {
+it('restoring a snapshot that fails partway or ends in the middle of a line leaves the state unchanged', async () => {
   const content = Buffer.concat([...storeOf(entries).snapshot()]);
   const store = storeOf({ kept: 'value' });
-  await expect(store.restore(inPieces(content.subarray(0, -1), 10))).rejects.toThrow('ends within a line');
+  await expect(store.restore(inPieces(content.subarray(0, -1), 10))).rejects.toThrow(
+    'ends in the middle of a line',
+  );
   async function* broken(): AsyncGenerator<Uint8Array> {
     yield content;
     throw new Error('the disk failed');

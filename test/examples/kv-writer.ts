@@ -1,6 +1,9 @@
 import type { KvCluster } from './kv-cluster.ts';
 
-/** Writes one key after another until told to stop; what was acknowledged must never be lost. */
+/**
+ * Writes one new key after another until it is stopped. It records the acknowledged writes, which must never
+ * be lost.
+ */
 export class KvWriter {
   readonly acknowledged = new Map<string, string>();
   attempted = 0;
@@ -9,7 +12,7 @@ export class KvWriter {
   readonly #prefix: string;
   #stopping = false;
 
-  /** @param prefix - of its keys, where there are several writers. */
+  /** @param prefix - A prefix for this writer's keys, to keep the keys of several writers distinct. */
   constructor(cluster: Pick<KvCluster, 'members'>, prefix = '') {
     this.#cluster = cluster;
     this.#prefix = prefix;

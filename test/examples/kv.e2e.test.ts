@@ -3,12 +3,15 @@ import { eventually, KvCluster } from './kv-cluster.ts';
 import { KvWriter } from './kv-writer.ts';
 import { oneClusterATest } from './one-cluster.ts';
 
-/** Fifty, of all replicas, are in `npm run campaign`. */
+/**
+ * How many times the leader is killed. `npm run campaign` has a longer test that kills random replicas 50
+ * times.
+ */
 const KILLS = 3;
 
 const startCluster = oneClusterATest();
 
-describe.each(['files', 'level'] as const)('three real processes, logs on disk in %s', (backend) => {
+describe.each(['files', 'level'] as const)('three real processes with the %s storage backend', (backend) => {
   it(`lose no acknowledged write when their leader is killed ${KILLS} times`, {
     timeout: 120_000,
   }, async () => {
@@ -19,17 +22,17 @@ describe.each(['files', 'level'] as const)('three real processes, logs on disk i
 
     for (let kill = 1; kill <= KILLS; kill += 1) {
       const before = writer.acknowledged.size;
-      await eventually('writes go on', 20_000, async () =>
+      await eventually('writes are acknowledged', 20_000, async () =>
         writer.acknowledged.size > before + 50 ? true : null,
       );
       const victim = await running.leader();
       await running.kill(victim);
       const atKill = writer.acknowledged.size;
-      await eventually('writes go on without the leader', 20_000, async () =>
+      await eventually('writes are acknowledged after the leader was killed', 20_000, async () =>
         writer.acknowledged.size > atKill + 20 ? true : null,
       );
       running.spawn(victim);
-      await eventually(`${victim} is back`, 20_000, () => running.ask(victim, '/status'));
+      await eventually(`${victim} has restarted`, 20_000, () => running.ask(victim, '/status'));
     }
     writer.stop();
     await writing;

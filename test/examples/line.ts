@@ -1,7 +1,10 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-/** A TCP line to one address, that can be cut: what is under way is lost, and nothing more comes through. */
+/**
+ * A TCP proxy to one address. Blocking it resets all connections, so data in flight is lost and no new data
+ * gets through.
+ */
 export class Line {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();

@@ -12,7 +12,7 @@ const REPLACEMENTS = [
 
 const startCluster = oneClusterATest();
 
-it('all three processes are replaced under a continuous writer and one is wiped, and no acknowledged write is lost', {
+it('no acknowledged write is lost when all three members are replaced under load and one is then wiped', {
   timeout: 300_000,
 }, async () => {
   const running = await startCluster((directory) =>
@@ -23,12 +23,12 @@ it('all three processes are replaced under a continuous writer and one is wiped,
   const writing = writer.run();
   const writesGoOn = async (count: number): Promise<void> => {
     const before = writer.acknowledged.size;
-    await eventually('writes go on', 60_000, async () =>
+    await eventually('writes are acknowledged', 60_000, async () =>
       writer.acknowledged.size >= before + count ? true : null,
     );
   };
 
-  // Beyond two snapshots the first entries are gone: from now on newcomers need a snapshot.
+  // After two snapshots the first entries have been compacted away, so new members need a snapshot.
   await writesGoOn(3 * SNAPSHOT_ENTRIES);
   for (const { leaves, comes, seed } of REPLACEMENTS) {
     await running.join(comes, seed);
@@ -44,14 +44,16 @@ it('all three processes are replaced under a continuous writer and one is wiped,
   }
   const gapOfReplacements = writer.longestGapMs;
   for (const { comes } of REPLACEMENTS) {
-    const status = await eventually(`${comes} answers`, 60_000, () => running.status(comes));
-    expect(status.metrics.raft_snapshots_installed_total, `${comes} began with a snapshot`).toBe(1);
-    expect(status.snapshot?.index, `${comes} took snapshots of its own`).toBeGreaterThan(0);
-    expect(await running.leaderToldBy(comes), `where ${comes} sends a writer`).toBe(await running.leader());
+    const status = await eventually(`${comes} responds`, 60_000, () => running.status(comes));
+    expect(status.metrics.raft_snapshots_installed_total, `${comes} started from a snapshot`).toBe(1);
+    expect(status.snapshot?.index, `${comes} took its own snapshots`).toBeGreaterThan(0);
+    expect(await running.leaderToldBy(comes), `the leader that ${comes} directs writes to`).toBe(
+      await running.leader(),
+    );
   }
 
   const wiped = 'n6';
-  const before = await eventually(`${wiped} answers`, 60_000, () => running.status(wiped));
+  const before = await eventually(`${wiped} responds`, 60_000, () => running.status(wiped));
   await running.kill(wiped);
   await running.wipe(wiped);
   running.spawn(wiped);
@@ -67,9 +69,11 @@ it('all three processes are replaced under a continuous writer and one is wiped,
   expect(after.configuration.voters.map(({ id }) => id).sort()).toEqual(['n4', 'n5', 'n6']);
   expect(after.configuration.retired).toContainEqual({ id: wiped, incarnation: before.incarnation });
   await writesGoOn(20);
-  // Its lost disk is found, and started: the cluster never takes that incarnation back.
+  // Start a process on the old disk. The cluster must never readmit that incarnation.
   expect(await running.returnOfTheOld(wiped, 'n4', 60_000), 'exit code of the old n6').toBe(1);
-  expect(running.output.join('')).toContain(`kv replica ${wiped} is refused for ever and ends`);
+  expect(running.output.join('')).toContain(
+    `kv replica ${wiped} is permanently refused by the cluster and is exiting`,
+  );
   writer.stop();
   await writing;
 
@@ -82,6 +86,6 @@ it('all three processes are replaced under a continuous writer and one is wiped,
   }
   console.log(
     `members: ${writer.acknowledged.size} of ${writer.attempted} writes acknowledged while all members were replaced ` +
-      `(longest gap ${Math.round(gapOfReplacements)} ms) and one was wiped (longest gap of all ${Math.round(writer.longestGapMs)} ms)`,
+      `(longest gap ${Math.round(gapOfReplacements)} ms) and one was wiped (longest gap overall ${Math.round(writer.longestGapMs)} ms)`,
   );
 });

@@ -8,7 +8,7 @@ const WRITES = 200;
 
 const startCluster = oneClusterATest();
 
-/** What one replica answers to a scrape, checked against the format and the catalogue. */
+/** One replica's `/metrics` response, validated against the Prometheus format and the metric catalogue. */
 class Scraped {
   readonly #families: ReadonlyMap<string, Family>;
 
@@ -34,7 +34,7 @@ class Scraped {
     return new Scraped(families);
   }
 
-  /** The one value of a metric without labels. */
+  /** Returns the value of a metric that has exactly one sample. */
   value(name: string): number {
     const samples = this.#family(name).samples;
     expect(samples, name).toHaveLength(1);
@@ -49,10 +49,11 @@ class Scraped {
     return this.#family(name).samples.reduce((sum, { value }) => sum + value, 0);
   }
 
-  /** Count and sum; that its buckets agree with them was checked on the way. */
+  /** Returns a histogram's count and sum. `histogramsOf` checks that its buckets are consistent with them. */
   histogram(name: string): { readonly count: number; readonly sum: number } {
     const [histogram, ...others] = histogramsOf(this.#family(name));
-    if (histogram === undefined || others.length > 0) throw new Error(`${name} is not one histogram`);
+    if (histogram === undefined || others.length > 0)
+      throw new Error(`expected exactly one histogram named ${name}`);
     return histogram;
   }
 
@@ -68,18 +69,21 @@ class Scraped {
 
   #family(name: string): Family {
     const family = this.#families.get(name);
-    if (family === undefined) throw new Error(`no ${name}`);
+    if (family === undefined) throw new Error(`the metric ${name} is missing`);
     return family;
   }
 }
 
-/** Its own disk may be slower than those that made a quorum: waits until all of its log is durable and applied. */
+/**
+ * Scrapes a replica once its entire log is durable and applied. Its disk may be slower than those of the
+ * quorum.
+ */
 function settled(running: KvCluster, id: string): Promise<Scraped> {
   return eventually('everything is durable and applied', 20_000, async () => {
     const seen = await Scraped.of(running, id);
     const last = seen.value('raft_last_index');
     const isSettled = seen.value('raft_durable_index') === last && seen.value('raft_applied_index') === last;
-    // What the turn of the event loop has not looked at yet is counted with the next.
+    // Latencies can be recorded one event-loop turn late, so also wait until every proposal has been counted.
     return isSettled &&
       seen.histogram('raft_append_latency_seconds').count === seen.value('raft_proposals_total')
       ? seen
@@ -98,14 +102,14 @@ async function put(running: KvCluster, id: string, key: string): Promise<number>
   return (await fetch(`http://${http}/keys/${key}`, options)).status;
 }
 
-it('GET /metrics of real processes tells what they do, under load and without one of them', {
+it('GET /metrics reflects the activity of real processes, under load and while one replica is down', {
   timeout: 120_000,
 }, async () => {
   const running = await startCluster((directory) => KvCluster.start(directory, 'files'));
   const leader = await running.leader();
   const [follower, victim] = running.members.map(({ id }) => id).filter((id) => id !== leader);
   if (follower === undefined || victim === undefined) throw new Error('no followers');
-  // Publishing the HTTP addresses changes the membership once; afterwards only this test writes.
+  // Wait for the membership change that publishes the HTTP addresses. After it, only this test writes.
   await eventually('the addresses are published', 20_000, async () => {
     const status = await running.status(leader);
     const published = status?.configuration.voters.every(({ metadata }) => metadata?.http !== undefined);
@@ -151,10 +155,11 @@ it('GET /metrics of real processes tells what they do, under load and without on
   expect(observed('raft_read_latency_seconds')).toBe(1);
   expect(observed('storage_write_latency_seconds')).toBe(grown('storage_writes_total'));
   expect(observed('storage_sync_latency_seconds')).toBe(grown('storage_syncs_total'));
-  // Twenty at once share their syncs.
+  // Twenty concurrent writes share syncs.
   expect(grown('storage_syncs_total')).toBeGreaterThan(0);
   expect(grown('storage_syncs_total')).toBeLessThan(WRITES);
-  // A commit contains a sync of a majority, so it takes longer than nothing, and a proposal longer than its commit.
+  // A commit includes a sync on a majority, so its latency is positive. A proposal takes longer than its
+  // commit.
   const meanOf = (name: string): number => {
     const [one, other] = [before.histogram(name), after.histogram(name)];
     return (other.sum - one.sum) / (other.count - one.count);
@@ -174,13 +179,13 @@ it('GET /metrics of real processes tells what they do, under load and without on
     expect(after.value(name), name).toBe(0);
   }
 
-  // A counter never goes back, whatever it counts.
+  // No counter ever decreases.
   for (const [name, value] of before.counters)
     expect(after.counters.get(name), name).toBeGreaterThanOrEqual(value);
 
-  // The follower applied the same, and refused what it was asked, for a reason.
+  // The follower applied the same entries, and counted the one proposal that it refused.
   const applied = after.value('raft_applied_index');
-  await eventually('the follower has applied it', 20_000, async () =>
+  await eventually('the follower has applied all writes', 20_000, async () =>
     (await Scraped.of(running, follower)).value('raft_applied_index') >= applied ? true : null,
   );
   const told = await Scraped.of(running, follower);
@@ -194,10 +199,10 @@ it('GET /metrics of real processes tells what they do, under load and without on
   ).toBe(1);
   expect(told.sumOf('raft_peer_match_lag')).toBe(0);
 
-  // Without one of them: which one, since when, and how much it lacks.
+  // With one replica down, the leader's metrics show which one, for how long, and how far it lags.
   await running.kill(victim);
   for (let i = 0; i < 10; i += 1) expect(await put(running, leader, `later${i}`)).toBe(200);
-  await eventually('the leader tells who is away', 20_000, async () => {
+  await eventually("the leader's metrics show which replica is down", 20_000, async () => {
     const seen = await Scraped.of(running, leader);
     const lag = seen.ofPeer('raft_peer_match_lag', victim) ?? 0;
     const age = seen.ofPeer('raft_peer_contact_age_seconds', victim) ?? 0;
@@ -208,7 +213,7 @@ it('GET /metrics of real processes tells what they do, under load and without on
     after.sumOf('transport_messages_dropped_total'),
   );
   running.spawn(victim);
-  await eventually('it catches up', 20_000, async () => {
+  await eventually('the restarted replica has caught up', 20_000, async () => {
     const seen = await Scraped.of(running, leader);
     return seen.ofPeer('raft_peer_match_lag', victim) === 0 ? true : null;
   });

@@ -4,7 +4,10 @@ import { join } from 'node:path';
 import { afterEach } from 'vitest';
 import type { KvCluster } from './kv-cluster.ts';
 
-/** Starts the one cluster of a test; it ends, and its directory goes, with the test. What it printed is told of a failure. */
+/**
+ * Returns a function that starts one cluster per test. After each test, the cluster is stopped and its
+ * directory is removed. If the test failed, the cluster's output is printed.
+ */
 export function oneClusterATest(): (start: (directory: string) => Promise<KvCluster>) => Promise<KvCluster> {
   let cluster: KvCluster | null = null;
   let directory: string | null = null;

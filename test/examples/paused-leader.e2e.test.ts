@@ -4,20 +4,21 @@ import { oneClusterATest } from './one-cluster.ts';
 
 const ROUNDS = 3;
 const READS = 12;
-/** How long the old leader is left alone with what it believed. */
+/** How long the old leader stays isolated after it resumes. */
 const ALONE_MS = 1_500;
 
 const startCluster = oneClusterATest();
 
 /**
- * ZOO L3, L4: a leader that stood still while another was elected must not answer with what was. No word of the
- * election reaches it, not even into the sockets that it finds when it wakes: it has to know by itself.
+ * ZOO L3, L4: a leader that was paused while another was elected must not serve stale reads. No message about
+ * the election reaches it, not even in its socket buffers when it resumes, so it must detect the situation by
+ * itself.
  */
 describe.each([
   ['a round of heartbeats', []],
   ['a lease', ['--clock-drift', '0.1']],
-])('reads proven by %s', (_how, flags) => {
-  it('are never stale after SIGSTOP of the leader across an election, and SIGCONT', {
+])('reads confirmed by %s', (_how, flags) => {
+  it('are never stale when the leader is paused with SIGSTOP and resumes after another is elected', {
     timeout: 120_000,
   }, async () => {
     const running = await startCluster((directory) => KvCluster.startOnLines(directory, flags));
@@ -25,27 +26,28 @@ describe.each([
     for (let round = 1; round <= ROUNDS; round += 1) {
       const old = await running.leader();
       await written(running, [old], `old-${round}`);
-      // The lease is fresh: it answers at once.
+      // The leader has just reached a quorum, so it serves the read at once.
       expect(await read(running, old)).toBe(`old-${round}`);
       running.pause(old);
       running.cutLinesTo(old);
       const others = running.members.map(({ id }) => id).filter((id) => id !== old);
       await written(running, others, `new-${round}`);
       running.cutLinesTo(...others);
-      // Those wait in its socket when it wakes, these come later.
+      // The first batch of reads waits in the paused leader's socket buffers. The second batch arrives after
+      // it resumes.
       const reads = Array.from({ length: READS }, () => read(running, old));
       running.resume(old);
       reads.push(...Array.from({ length: READS }, () => read(running, old)));
       const untilAnswered = Promise.all(reads);
       const alone = await Promise.race([untilAnswered, delay(ALONE_MS)]);
-      expect(alone, 'a replica that reaches nobody granted a read').toBeUndefined();
+      expect(alone, 'an isolated replica served a read').toBeUndefined();
       running.mendLines();
-      // They were waiting all the time, and are answered by what is current now.
+      // The reads have been pending all along, and must now return the current value.
       const values = (await untilAnswered).filter((value) => value !== null);
       expect(new Set(values)).toEqual(new Set([`new-${round}`]));
       answered += values.length;
     }
-    // A replica that never answers would pass what is above.
+    // Require every read to succeed, so that a replica cannot pass the checks above by not responding.
     expect(answered).toBe(ROUNDS * 2 * READS);
   });
 });
@@ -53,7 +55,7 @@ describe.each([
 const delay = (ms: number): Promise<undefined> =>
   new Promise((resolve) => setTimeout(() => resolve(undefined), ms));
 
-/** By one of these, as soon as one of them leads. */
+/** Writes `value` through one of the replicas `ids`, as soon as one of them is the leader. */
 function written(running: KvCluster, ids: readonly string[], value: string): Promise<true> {
   return eventually(`${value} is written`, 30_000, async () => {
     for (const { id, http } of running.members) {
@@ -71,7 +73,7 @@ function written(running: KvCluster, ids: readonly string[], value: string): Pro
   });
 }
 
-/** null when it was not answered. */
+/** Reads the key `x` from a replica. Returns null if the request fails. */
 async function read(running: KvCluster, id: string): Promise<string | null> {
   const http = running.members.find((member) => member.id === id)?.http;
   const response = await fetch(`http://${http}/keys/x`, { signal: AbortSignal.timeout(10_000) }).catch(

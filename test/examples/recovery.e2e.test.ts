@@ -59,15 +59,15 @@ async function saveBackup(cluster: KvCluster, id: string, path: string): Promise
 const memberFlags = (cluster: readonly { id: string; raft: string }[]): string[] =>
   cluster.flatMap(({ id, raft }) => ['--member', `${id}=${raft}`]);
 
-// Each way takes one backend here; what is made of the bytes is tested with the others in test/storage/offline.
-describe('real processes', () => {
-  it('a backup taken under a writer makes a cluster with all that was acknowledged before, and nothing torn', {
+// Each procedure is tested with one backend here. test/storage/offline covers the other backends.
+describe('disaster recovery with real processes', () => {
+  it('a backup taken under load restores to a consistent cluster that has all previously acknowledged writes', {
     timeout: 120_000,
   }, async () => {
     const backend = 'files';
     const old = noted(await KvCluster.start(join(directory, 'old'), backend, FLAGS));
     const leader = await old.leader();
-    // `first` is acknowledged before `second` is sent, so at every moment it is equal or one ahead.
+    // `first` is acknowledged before `second` is sent, so `first` always equals `second` or is one higher.
     let pairs = 0;
     let writing = true;
     const writer = (async () => {
@@ -81,13 +81,13 @@ describe('real processes', () => {
     const before = pairs;
     const file = join(directory, 'backup');
     await saveBackup(old, leader, file);
-    // Another at once, while a client goes away in the middle of it.
+    // Request another backup right away, and disconnect in the middle of it.
     const http = old.members.find(({ id }) => id === leader)?.http;
     const cut = new AbortController();
     const response = await fetch(`http://${http}/backup`, { signal: cut.signal });
     cut.abort();
     await response.arrayBuffer().catch(() => {});
-    await eventually('pairs are written on', 60_000, async () => (pairs > before + 60 ? true : null));
+    await eventually('more pairs are written', 60_000, async () => (pairs > before + 60 ? true : null));
     const after = pairs;
     writing = false;
     await writer;
@@ -97,7 +97,7 @@ describe('real processes', () => {
     const made = await kontiki('restore', file, '--out', out, ...memberFlags(members), '--backend', backend);
     expect(made).toMatchObject({ code: 0, err: '' });
     expect((await readdir(out)).sort()).toEqual(['m1', 'm2', 'm3']);
-    // The old cluster still runs: they do not meet.
+    // The old cluster is still running. The two clusters must stay separate.
     const fresh = noted(KvCluster.startOn(out, backend, members, FLAGS));
     const newLeader = await fresh.leader();
     await put(fresh, newLeader, 'after', 'restore');
@@ -105,7 +105,7 @@ describe('real processes', () => {
       const [first, second] = [Number(values.first), Number(values.second)];
       expect(second, `on ${id}`).toBeGreaterThanOrEqual(before);
       expect(first, `on ${id}`).toBeLessThanOrEqual(after + 1);
-      expect([second, second + 1], `on ${id}, next to ${second}`).toContain(first);
+      expect([second, second + 1], `on ${id}, where second is ${second}`).toContain(first);
       expect(values.after).toBe('restore');
     }
     const [was, is] = [await old.status(leader), await fresh.status(newLeader)];
@@ -118,7 +118,7 @@ describe('real processes', () => {
     expect(again.err).toContain('is not empty');
   });
 
-  it('the survivor of three makes a cluster with all it held, which its old self does not disturb', {
+  it('recovering from one survivor of three keeps all its data, and the old replica cannot disrupt the new cluster', {
     timeout: 180_000,
   }, async () => {
     const backend = 'level';
@@ -129,7 +129,7 @@ describe('real processes', () => {
     await eventually('writes', 60_000, async () => (writer.acknowledged.size > 100 ? true : null));
     writer.stop();
     await writes;
-    // So that what the survivor holds is known; what it has not heard is lost.
+    // Wait until the survivor has every write. Recovery loses any entry that it has not received.
     await old.agreedValues();
     const ofRunning = await kontiki(
       'recover',
@@ -140,7 +140,7 @@ describe('real processes', () => {
       'n1=a:1',
     );
     expect(ofRunning.code).toBe(2);
-    expect(ofRunning.err).toContain('is in use: a replica runs on it');
+    expect(ofRunning.err).toContain('is in use: a replica is running on it');
 
     for (const id of ['n1', 'n2', 'n3']) await old.kill(id);
     for (const id of ['n1', 'n2']) await rm(join(directory, id), { recursive: true });
@@ -158,10 +158,10 @@ describe('real processes', () => {
     expect(await filesOf(survivor)).toEqual(before);
     expect((await readdir(directory)).sort()).toEqual(['n3', 'new']);
 
-    // On the addresses of the old members, which the old member knows.
+    // Reuse the old members' addresses, so that the old replica can reach the new cluster.
     const fresh = noted(KvCluster.startOn(out, backend, old.members, FLAGS));
     const leader = await fresh.leader();
-    // Once this is applied, so is everything before it.
+    // Once this write is applied, all earlier entries are applied too.
     await put(fresh, leader, 'after', 'recovery');
     for (const [id, values] of await fresh.agreedValues()) {
       const lost = [...writer.acknowledged].filter(([key, value]) => values[key] !== value);
@@ -181,10 +181,13 @@ describe('real processes', () => {
         .split('\n')
         .filter((line) => line.startsWith('old-n3') && line.includes('belongs to cluster')).length;
     await eventually('the old member is refused', 60_000, async () => (refusals() > 0 ? true : null));
-    // Under load for several of its elections: it stays what it is.
+    // Apply load for several of the old replica's election timeouts. The leader, term and configuration must
+    // not change.
     const beside = new KvWriter(fresh);
     const besides = beside.run();
-    await eventually('writes go on', 60_000, async () => (beside.acknowledged.size > 300 ? true : null));
+    await eventually('writes are acknowledged', 60_000, async () =>
+      beside.acknowledged.size > 300 ? true : null,
+    );
     beside.stop();
     await besides;
     expect(beside.attempted - beside.acknowledged.size).toBeLessThan(3);
@@ -195,7 +198,7 @@ describe('real processes', () => {
   });
 });
 
-/** Every file but those of the lock, with its bytes. */
+/** Returns the contents of every file under `folder` except the lock files, keyed by path. */
 async function filesOf(folder: string): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
