@@ -18,7 +18,7 @@ async function begin() {
   return {
     checked,
     machine,
-    strike: (fault: Exclude<Fault, { kind: 'membership' }>) =>
+    inject: (fault: Exclude<Fault, { kind: 'membership' }>) =>
       strike(fault, { on: ['n2'], from: null }, cluster, random).heal,
     pass: (ms: number) => checked.runUntil(checked.nowMs + ms, () => false),
   };
@@ -30,9 +30,9 @@ it.each<[string, Exclude<Fault, { kind: 'membership' }>]>([
   ['wipe', { kind: 'wipe', on }],
   ['pause', { kind: 'pause', on }],
 ])('a short %s during a long crash does not restart the replica when it ends', async (_name, brief) => {
-  const { checked, machine, strike, pass } = await begin();
-  const endLong = strike({ kind: 'crash', on, power: false });
-  const endBrief = strike(brief);
+  const { checked, machine, inject, pass } = await begin();
+  const endLong = inject({ kind: 'crash', on, power: false });
+  const endBrief = inject(brief);
   endBrief();
   await pass(100);
   expect(machine.running).toBe(false);
@@ -43,9 +43,9 @@ it.each<[string, Exclude<Fault, { kind: 'membership' }>]>([
 });
 
 it('a crash while a replica is closing keeps it down after the close fault has ended', async () => {
-  const { machine, strike, pass } = await begin();
-  const endClose = strike({ kind: 'close', on });
-  const endCrash = strike({ kind: 'crash', on, power: false });
+  const { machine, inject, pass } = await begin();
+  const endClose = inject({ kind: 'close', on });
+  const endCrash = inject({ kind: 'crash', on, power: false });
   endClose();
   await pass(20_000);
   expect(machine.running).toBe(false);
@@ -55,9 +55,9 @@ it('a crash while a replica is closing keeps it down after the close fault has e
 });
 
 it('a replica that is asked to close twice restarts after both faults have ended', async () => {
-  const { machine, strike, pass } = await begin();
-  const endFirst = strike({ kind: 'close', on });
-  const endSecond = strike({ kind: 'close', on });
+  const { machine, inject, pass } = await begin();
+  const endFirst = inject({ kind: 'close', on });
+  const endSecond = inject({ kind: 'close', on });
   endFirst();
   endSecond();
   await pass(20_000);
@@ -65,15 +65,15 @@ it('a replica that is asked to close twice restarts after both faults have ended
 });
 
 it('a nested pause does not end the outer pause, and ending a pause does not affect a later process', async () => {
-  const { machine, strike, pass } = await begin();
-  const endLong = strike({ kind: 'pause', on });
-  strike({ kind: 'pause', on })();
+  const { machine, inject, pass } = await begin();
+  const endLong = inject({ kind: 'pause', on });
+  inject({ kind: 'pause', on })();
   await pass(100);
   expect(machine.running).toBe(false);
-  strike({ kind: 'crash', on, power: false })();
+  inject({ kind: 'crash', on, power: false })();
   await pass(100);
   expect(machine.running).toBe(true);
-  const endNext = strike({ kind: 'pause', on });
+  const endNext = inject({ kind: 'pause', on });
   endLong();
   await pass(100);
   expect(machine.running).toBe(false);
@@ -82,13 +82,13 @@ it('a nested pause does not end the outer pause, and ending a pause does not aff
 });
 
 it("a clock returns to the outer fault's rate when a nested fault ends, and a jump does not change the rate", async () => {
-  const { machine, strike } = await begin();
-  const endLong = strike({ kind: 'clock', on, offsetMs: 0, ratePerMille: 2000 });
-  const endBrief = strike({ kind: 'clock', on, offsetMs: 0, ratePerMille: 500 });
+  const { machine, inject } = await begin();
+  const endLong = inject({ kind: 'clock', on, offsetMs: 0, ratePerMille: 2000 });
+  const endBrief = inject({ kind: 'clock', on, offsetMs: 0, ratePerMille: 500 });
   expect(machine.clock.ratePerMille).toBe(500);
   endBrief();
   expect(machine.clock.ratePerMille).toBe(2000);
-  strike({ kind: 'clock', on, offsetMs: 300, ratePerMille: 1000 })();
+  inject({ kind: 'clock', on, offsetMs: 300, ratePerMille: 1000 })();
   expect(machine.clock.ratePerMille).toBe(2000);
   endLong();
   expect(machine.clock.ratePerMille).toBe(1000);

@@ -9,16 +9,16 @@ async function machine() {
   const directory = temporaryFolder();
   const random = SimulatedRandom.fromSeed(1);
   const latency = { fromMs: 0, toMs: 0 };
-  const troubles = new DiskTroubles({ disk: nodeDisk(), directory, random, latency });
-  const door = troubles.door();
+  const faults = new DiskTroubles({ disk: nodeDisk(), directory, random, latency });
+  const door = faults.door();
   const file = await door.open(join(directory, 'log'), { create: true });
-  return { directory, troubles, door, file };
+  return { directory, faults, door, file };
 }
 
 it('a failing disk fails the requested number of operations, and reports each failure', async () => {
-  const { troubles, file } = await machine();
+  const { faults, file } = await machine();
   let struck = 0;
-  troubles.failNext('sync', 2, () => {
+  faults.failNext('sync', 2, () => {
     struck += 1;
   });
   await file.append(new Uint8Array(3));
@@ -28,8 +28,8 @@ it('a failing disk fails the requested number of operations, and reports each fa
 });
 
 it('a hung disk completes no write until the hang ends', async () => {
-  const { troubles, file } = await machine();
-  const goOn = troubles.hang();
+  const { faults, file } = await machine();
+  const goOn = faults.hang();
   let isAnswered = false;
   const written = file.append(new Uint8Array(3)).then(() => {
     isAnswered = true;
@@ -42,10 +42,10 @@ it('a hung disk completes no write until the hang ends', async () => {
 });
 
 it('a full disk accepts writes up to its capacity, and reports its free space', async () => {
-  const { directory, troubles, door, file } = await machine();
+  const { directory, faults, door, file } = await machine();
   await file.append(new Uint8Array(10));
   let struck = 0;
-  const end = troubles.fill(15, () => {
+  const end = faults.fill(15, () => {
     struck += 1;
   });
   expect(await door.space(directory)).toEqual({ totalBytes: 15, freeBytes: 5 });
