@@ -74,7 +74,7 @@ function onClockAnomaly(context: Context, anomaly: ClockAnomaly, byMs: number): 
   if (decidesAlone(state)) return;
   state.silentUntil = now + electionTimeoutMinMs;
   if (state.role === 'pre-candidate' || state.role === 'candidate') {
-    becomeFollower(context, state.hardState.term, 'its clock is not to be trusted');
+    becomeFollower(context, state.hardState.term, 'a clock anomaly was detected');
   }
   armElectionTimer(context);
 }

@@ -144,7 +144,7 @@ it('a group that lost its majority can be recovered onto other hosts without aff
       }),
     );
   await expect(recover({})).rejects.toThrow(/several groups \(orders, users\); name .* --group/);
-  await expect(recover({ group: 'others' })).rejects.toThrow('holds nothing of group others');
+  await expect(recover({ group: 'others' })).rejects.toThrow('holds no data of group others');
   const { account } = await recover({ group: 'orders' });
   expect(account).toMatchObject({ group: 'orders', voters: { all: 3, surviving: 1 }, isQuorum: false });
   const { cluster } = await recover({ group: 'orders', confirm: account.phrase });

@@ -12,5 +12,5 @@ import { becomeFollower } from './roles.ts';
  */
 export function onQuorumTimeout(context: Context): void {
   if (leaveJointForOldVoters(context)) return;
-  becomeFollower(context, context.state.hardState.term, 'no quorum answered its heartbeats');
+  becomeFollower(context, context.state.hardState.term, 'no quorum acknowledged its heartbeats');
 }

@@ -33,7 +33,7 @@ export function onElectionTimeout(context: Context): void {
   // new term deposes other leaders.
   else if (state.now < state.silentUntil || ownVoteIsMissing(state)) armElectionTimer(context);
   else if (state.options.preVote) askPreVotes(context);
-  else campaign(context, 'no leader was heard');
+  else campaign(context, 'no contact with a leader');
 }
 
 /**
@@ -85,7 +85,7 @@ export function handleRequestPreVote(context: Context, from: ReplicaId, message:
   const term = granted ? message.term : state.hardState.term;
   send(context, from, { kind: 'PreVoteResponse', term, granted });
   if (granted && state.role === 'pre-candidate' && yieldsTo(state, from)) {
-    becomeFollower(context, state.hardState.term, `${from.id} asked at the same time`);
+    becomeFollower(context, state.hardState.term, `${from.id} requested pre-votes at the same time`);
   }
 }
 
@@ -166,7 +166,7 @@ function askPreVotes(context: Context): void {
   const { state } = context;
   state.votes = [];
   setLeader(context, null);
-  setRole(context, 'pre-candidate', 'no leader was heard');
+  setRole(context, 'pre-candidate', 'no contact with a leader');
   armElectionTimer(context);
   askVoters(context, {
     kind: 'RequestPreVote',

@@ -61,14 +61,14 @@ export function transferLeadership(context: Context, to: NodeId | null): Transfe
     const best = fittest(state, () => true) ?? fittest(state, () => true, wasHeardBefore);
     if (best === null)
       return refused('nobody-fit', 'no other voter with free disk space has been in contact recently');
-    return beginLeadershipTransfer(context, best, { thenStepDown: false, reason: 'as asked' });
+    return beginLeadershipTransfer(context, best, { thenStepDown: false, reason: 'requested' });
   }
   const target = state.progress.find((progress) => progress.member.id === to && mayTakeOver(state, progress));
   if (target === undefined) return refused('not-a-voter', `${to} is not a voter in this cluster`);
   // The target would ignore TimeoutNow (see handleTimeoutNow), and the leader would give up its lease for
   // nothing.
   if (target.nearlyFull) return refused('nobody-fit', `the disk of ${to} is nearly full`);
-  return beginLeadershipTransfer(context, target, { thenStepDown: false, reason: 'as asked' });
+  return beginLeadershipTransfer(context, target, { thenStepDown: false, reason: 'requested' });
 }
 
 /** Steps down on request, and delays this replica's next campaign so that another replica is elected. */
@@ -116,7 +116,8 @@ export function advanceLeadershipTransfer(context: Context): void {
   leadershipTransfer.sent = true;
   state.leaseForfeited = true;
   sendTimeoutNow(context);
-  if (leadershipTransfer.thenStepDown) leaveTheLead(context, `it handed over to ${leadershipTransfer.to.id}`);
+  if (leadershipTransfer.thenStepDown)
+    leaveTheLead(context, `it transferred leadership to ${leadershipTransfer.to.id}`);
 }
 
 /** Sends TimeoutNow to the transfer target. It is repeated with every heartbeat round in case it was lost. */
@@ -134,7 +135,7 @@ export function handleTimeoutNow(context: Context, from: ReplicaId): void {
   // this request.
   if (isStalled(state) || state.restoring !== null || !mayCampaign(state))
     drop(context, from.id, 'not-fit-to-lead');
-  else campaignByTransfer(context, `${from.id} hands over`);
+  else campaignByTransfer(context, `leadership transfer from ${from.id}`);
 }
 
 /**

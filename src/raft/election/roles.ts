@@ -84,6 +84,7 @@ function supersedeChange(context: Context): void {
     kind: 'membership-ended',
     changeId,
     outcome: 'superseded',
-    reason: 'this replica leads no more; its successor finishes what is joint already, and nothing else',
+    reason:
+      'this replica is no longer the leader; the next leader completes the change only if the joint configuration is in its log',
   });
 }

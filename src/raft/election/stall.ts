@@ -73,7 +73,7 @@ export function watchStall(state: RaftState): void {
 }
 
 export function describeHandicap(what: Handicap): string {
-  return what === 'disk-space' ? 'its disk is nearly full' : `its ${what} stands still`;
+  return what === 'disk-space' ? 'its disk is nearly full' : `its ${what} is stalled`;
 }
 
 /**

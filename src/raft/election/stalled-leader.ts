@@ -49,7 +49,7 @@ export function onStallTimeout(context: Context): void {
   const to = isDispensable ? fittest(state, (progress) => isWell(state, progress)) : null;
   if (to === null && isDispensable && what === 'storage' && state.progress.some(waitsForTheDisk)) {
     beMorePatient(state);
-    leaveTheLead(context, 'its disk hangs, and others wait for what is on it');
+    leaveTheLead(context, 'its storage is stalled, and peers are waiting for data from it');
     return;
   }
   if (to === null) {

@@ -153,7 +153,7 @@ export function leaveJointForOldVoters(context: Context): boolean {
   const confirmedAt = confirmedBy(state, { id, voters: outgoing, outgoing: [], learners, retired });
   const due = (confirmedAt ?? Number.NEGATIVE_INFINITY) + state.options.electionTimeoutMinMs;
   if (due <= state.now) return false;
-  abort(context, change, 'no majority of the new voters is heard');
+  abort(context, change, 'a majority of the new voters is not responding');
   // The timer is null if this leader is the only old voter, because it then needs no responses.
   if (state.timers.quorum !== null) state.timers.quorum = due;
   return true;
@@ -261,13 +261,13 @@ function advanceCatchUp(context: Context, change: ActiveChange): void {
   const { catchUp, plan } = change;
   const emptied = catchUp.find(({ member }) => asksAnew(state, member));
   if (emptied !== undefined) {
-    abort(context, change, `${emptied.member.id} lost its disk, and asks to be let in again`);
+    abort(context, change, `${emptied.member.id} lost its data and is asking to rejoin`);
     return;
   }
   const isNews = followRounds(state, catchUp);
   const back = predecessorHeard(state, change);
   if (back !== null) {
-    abort(context, change, `${back.id} (${back.incarnation}) is heard again`);
+    abort(context, change, `${back.id} (${back.incarnation}) is in contact again`);
     return;
   }
   const isReady = allAreReady(state, catchUp) && (!plan.needsJoint || newQuorumIsHeard(state, change));
@@ -284,9 +284,13 @@ function advanceCatchUp(context: Context, change: ActiveChange): void {
   if (!allCaughtUp) change.quorumBy = null;
   else change.quorumBy ??= state.now + state.options.catchUpTimeoutMs;
   if (late.length > 0) {
-    abort(context, change, `${late.map(({ id }) => id).join(', ')} got no further ${wait}`);
+    abort(context, change, `${late.map(({ id }) => id).join(', ')} made no progress ${wait}`);
   } else if (change.quorumBy !== null && state.now >= change.quorumBy) {
-    abort(context, change, `${silentVoters(state, change)} would be missed, and were not heard ${wait}`);
+    abort(
+      context,
+      change,
+      `the new majority needs ${silentVoters(state, change)}, which did not respond ${wait}`,
+    );
   } else {
     const dues = catchUp.filter((one) => !one.caughtUp).map(({ giveUpAt }) => giveUpAt);
     state.timers.membership = Math.min(...dues, change.quorumBy ?? Number.POSITIVE_INFINITY);

@@ -122,7 +122,7 @@ describe('a replica whose storage is left over from a different cluster than tha
     const [left, other] = await Promise.all([open('n1', { storage }), open('n2'), open('n3')]);
     const saying = (node: Node, words: string) =>
       eventually(() => truth(node.status().notReady?.includes(words) === true));
-    await saying(left, `belongs to cluster ${clusterId}, and nothing of that is on n2, n3`);
+    await saying(left, `belongs to cluster ${clusterId}, but that cluster's data is missing on n2, n3`);
     await saying(other, `is known to n1 of the existing cluster ${clusterId}`);
   });
 });
@@ -203,7 +203,7 @@ describe('a bootstrap node that lost its disk and was killed while being readmit
     const { storage } = await adopted('n1', clusterId);
     const back = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') }, storage });
     await expect(back.waitForLeader({ timeoutMs: 1_000 })).rejects.toThrow(
-      `cluster ${clusterId} invited this replica, and has not let it in yet`,
+      `cluster ${clusterId} invited this replica, but has not admitted it yet`,
     );
     expect(back.status()).toMatchObject({ role: 'follower', term: 0, lastIndex: 0 });
     for (const link of links) nodes.network.heal(link);

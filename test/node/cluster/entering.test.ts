@@ -205,7 +205,7 @@ describe('the answer to a join request', () => {
     const node = await nodes.open({ id: 'n1', join });
     const { error } = await next(node, 'stopped');
     expect(error).toBeInstanceOf(Retired);
-    expect(error?.message).toMatch(/of n1 was replaced, and never comes back/);
+    expect(error?.message).toMatch(/of n1 was replaced and cannot rejoin/);
     await transport.close();
   });
 

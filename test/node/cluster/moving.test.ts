@@ -107,9 +107,9 @@ describe('the timeout error of a replica that reaches no peer', () => {
     await Promise.all(all.map((node) => node.close()));
     const alone = await open('n1', 'n1-new');
     await expect(alone.waitForLeader({ timeoutMs: 100 })).rejects.toThrow(
-      'nothing is heard from n2 at n2, n3 at n3',
+      'no response from n2 at n2, n3 at n3',
     );
-    await expect(alone.read('', { timeoutMs: 100 })).rejects.toThrow('no leader is known: nothing is heard');
+    await expect(alone.read('', { timeoutMs: 100 })).rejects.toThrow('no leader is known: no response');
   });
 
   it('says what the bootstrap or the join is waiting for', async () => {
@@ -118,7 +118,9 @@ describe('the timeout error of a replica that reaches no peer', () => {
       'cluster not bootstrapped yet: no response yet from n2, n3',
     );
     const joining = await nodes.open({ id: 'n4', join: { seeds: listAt('') } });
-    await expect(joining.waitForLeader({ timeoutMs: 100 })).rejects.toThrow('nobody has let this replica in');
+    await expect(joining.waitForLeader({ timeoutMs: 100 })).rejects.toThrow(
+      'no cluster has admitted this replica',
+    );
   });
 });
 

@@ -28,7 +28,7 @@ it('a replica with a misspelled group reports the group of its peers, and joins 
     open('n2', 'counters'),
   ]);
   await eventually(() =>
-    truth(/n\d serves group counters, and this replica countres/.test(wrong.status().notReady ?? '')),
+    truth(/n\d serves group counters, but this replica serves countres/.test(wrong.status().notReady ?? '')),
   );
   await wrong.close();
   const right = await open('n3', 'counters', { storage });

@@ -95,7 +95,7 @@ describe('a replica that listens on every interface', () => {
     const join = { seeds: [{ id: 'n1', address: 'n1' }] };
     const refused = nodes.open({ id: 'n2', join, transport: everywhere('n2') });
     await expect(refused).rejects.toThrow(InvalidOptions);
-    await expect(refused).rejects.toThrow(/address: the transport listens at n2, on every interface/);
+    await expect(refused).rejects.toThrow(/address: the transport listens on all interfaces \(n2\)/);
   });
 
   it('joins at the address that the seed list gives for its id', async () => {

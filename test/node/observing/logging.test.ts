@@ -45,6 +45,6 @@ describe('logging', () => {
     await leader.changeMembership({ remove: [leaver.id] });
     await stopped;
     const told = lines.filter(({ msg }) => /^stopped|removed/.test(msg));
-    expect(told).toMatchObject([{ level: 30, msg: expect.stringMatching(/does not list this replica/) }]);
+    expect(told).toMatchObject([{ level: 30, msg: expect.stringMatching(/was removed from the cluster/) }]);
   });
 });

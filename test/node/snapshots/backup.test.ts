@@ -248,7 +248,7 @@ describe('a backup that cannot be taken', () => {
       await expect(reading).rejects.toThrow(BackupFailed);
       expect(pieces).toHaveLength(2);
       expect(faults.held).toBe(0);
-      await expect(restored(Buffer.concat(pieces), ['m1'])).rejects.toThrow('not written to its end');
+      await expect(restored(Buffer.concat(pieces), ['m1'])).rejects.toThrow('it is truncated');
     },
   );
 });

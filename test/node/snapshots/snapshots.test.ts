@@ -223,7 +223,9 @@ describe('snapshots of the local state machine', () => {
     await before.close();
     const forgetful: StateMachine<number, number, string, number> = { apply: (n) => n, query: () => 0 };
     const opening = nodes.open({ ...alone, storage, stateMachine: forgetful });
-    await expect(opening).rejects.toThrow(/the state machine has no restore\(\), and entries up to 3 are in/);
+    await expect(opening).rejects.toThrow(
+      /the state machine has no restore\(\), but entries up to 3 are available only in/,
+    );
     const throwing = { ...forgetful, restore: () => Promise.reject(new Error('what is this?')) };
     await expect(nodes.open({ ...alone, storage, stateMachine: throwing })).rejects.toThrow(
       /failed to restore the snapshot of entry 3 \(term 2\): what is this\?/,
@@ -314,7 +316,7 @@ describe('opening a node', () => {
       },
     };
     const opening = nodes.open({ ...alone, storage: withoutSnapshots });
-    await expect(opening).rejects.toThrow(/the log begins after entry 18, but there is no whole snapshot/);
+    await expect(opening).rejects.toThrow(/the log begins after entry 18, but there is no intact snapshot/);
     await expect(nodes.open({ ...alone, storage: withoutSnapshots })).rejects.toBeInstanceOf(StorageRefused);
   });
 });
@@ -331,7 +333,7 @@ describe('a pending proposal whose index is covered by a received snapshot', () 
     }
     const doubtful = leader.propose(1000, { timeoutMs: 60_000 });
     const settled = expect(doubtful).rejects.toThrow(
-      /a snapshot up to entry \d+ took the place of applying it/,
+      /restored a snapshot up to entry \d+ instead of applying the entry/,
     );
     const successor = await eventually(() => followers.find((node) => node.status().role === 'leader'));
     await proposeOnes(successor, 30);

@@ -197,7 +197,7 @@ describe('a follower on a nearly full disk', () => {
     for (let count = 0; count < 30; count += 1) await leader.propose(1);
     const read = await outcome(follower.read(''));
     expect(read).toBeInstanceOf(ReadFailed);
-    expect((read as Error).message).toMatch(/nearly full, so it takes no entries/);
+    expect((read as Error).message).toMatch(/nearly full, so it accepts no entries/);
     diskOf(disks, follower.id).has(10_000);
     expect(await follower.read('')).toBe(30);
   });

@@ -96,7 +96,7 @@ describe('a replica whose snapshot is damaged', () => {
     const told = await open('n1', { bootstrap: { members }, ...compacting });
     await heals(told);
     expect(told.found).toHaveLength(1);
-    expect(told.found[0]?.report).toMatch(/there is no whole snapshot .* entries 1 to \d+/);
+    expect(told.found[0]?.report).toMatch(/there is no intact snapshot .* entries 1 to \d+/);
     expect(told.repaired).toMatchObject([{ by: 'leader', report: told.found[0]?.report }]);
     await eventually(() => truth(told.machine.total === 20));
     expect(told.machine.restored).toBe(1);
@@ -171,7 +171,7 @@ describe('a replica whose snapshot is damaged', () => {
     for (const options of [one, {}, { join: { seeds: [{ id: 'n2', address: 'n2' }] } }]) {
       const refused = open('n1', { ...options, ...compacting });
       await expect(refused).rejects.toBeInstanceOf(StorageRefused);
-      await expect(refused).rejects.toThrow(/no whole snapshot .* the only voter/);
+      await expect(refused).rejects.toThrow(/no intact snapshot .* the only voter/);
     }
     expect(before).toHaveLength(3);
     expect(bytes()).toEqual(before);
@@ -226,7 +226,7 @@ describe('a snapshot that is corrupted just after it was installed', () => {
     const stopped = next(n3, 'stopped');
     faults.isRotten = true;
     expect((await reopened).error).toBeInstanceOf(SnapshotDamaged);
-    expect((await stopped).error?.message).toMatch(/restart it: a new state machine begins/);
+    expect((await stopped).error?.message).toMatch(/restart it so that a fresh state machine/);
     const told = await open('n3', { bootstrap: { members }, ...compacting });
     await heals(told);
     await eventually(() => truth(told.machine.total === leader.machine.total));
