@@ -2,31 +2,42 @@ import { VOTERS_LEFT } from '../faults/legal-change.ts';
 import { parseDuration, parseDurationRange } from '../scenario/durations.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 
-/** How far apart two clocks may run, by what replicas with leases are told. */
+/** The clock drift bound, in percent, that is configured for replicas that use leases. */
 export const driftPercent = 20;
-/** Two clocks at these rates keep to it. */
+/** The slow and fast clock rates. Two clocks at these rates stay within `driftPercent` of each other. */
 const SLOW = 0.9;
 const FAST = 1.1;
-/** Where clocks jump by less, or clients ask for less, nobody may look at them until they are where they were. */
+/**
+ * The smallest clock jump, and the lowest operation rate, at which a replica is sure to read its clock before
+ * the jump is undone.
+ */
 const JUMP_LEAST_MS = 1_000;
 const ASKED_LEAST = 20;
-/** After the last fault. */
+/** The seconds allowed for recovery after the last fault. */
 const RECOVERY_S = 30;
-/** From when an operator asks for a change. */
+/** The seconds allowed for a membership change, counted from the operator's request. */
 const CHANGE_S = 60;
-/** Until a replica is back whose disk or state machine failed, at the most; then it may meet the next failure. */
+/**
+ * The most seconds that a replica needs to restart after a disk or state machine failure. It may then hit the
+ * next failure.
+ */
 const BACK_WITHIN_S = 4;
 
 /**
- * Leaves out what no cluster is said to bear, and asks for nothing sooner than it can be done. Of three or more servers one is
- * lost, once: its disk is emptied or rots, or it moves, so that nobody finds it before a leader hears where it is. It has to
- * find that leader itself, among those that it was told of. And where leaders read by a lease, clocks keep to the drift that
- * they were told of; nor do they jump where nobody may notice: while a process stands still, or by so little that it does not look
- * at them meanwhile. Nor does a leader lack one link alone while a disk hangs or is full: if it is the leader's, it does not know
- * that the others could do without it, and leads on (docs/decisions/0009). Nor do clients outside lose sight of a cluster, all of
- * whose servers are replaced within the seconds that one needs to notice a dead connection. Nor does a word of an emptied server
- * come long after its successor began: whoever hears it while the cluster is founded anew has to believe that there is another
- * (docs/decisions/0015).
+ * Removes the faults that Kontiki does not claim to tolerate, and sets deadlines that a correct cluster can
+ * meet. The restrictions are:
+ *
+ * - At most one server is lost, once, and only in a cluster of three or more. A server is lost when its disk
+ *   is wiped or corrupted, or when it moves to a new address. A moved server is unreachable until it contacts
+ *   a leader, which it must find among the members that it knows.
+ * - With lease reads, clock rates stay within the configured drift. Clocks also do not jump undetectably,
+ *   that is, while a process is paused, or by so little that the process does not read the clock in between.
+ * - No single link of the leader is cut while a disk hangs or is full. If that disk is the leader's, the
+ *   leader cannot know that the others could do without it, and does not step down (docs/decisions/0009).
+ * - With external clients, the members are never all replaced. That could happen within the seconds that a
+ *   client needs to detect a dead connection, and the client would lose the cluster.
+ * - No message of a wiped server arrives long after its successor has started. A replica that received one
+ *   while bootstrapping again would have to assume that another cluster exists (docs/decisions/0015).
  */
 export function bearable(document: ScenarioDocument): ScenarioDocument {
   const { cluster, expect: given } = document;
@@ -34,7 +45,7 @@ export function bearable(document: ScenarioDocument): ScenarioDocument {
   const hasLeases = 'clock-drift' in cluster;
   const timeline = hasLeases ? withTrueLeases(borne) : borne;
   const { 'membership-within': _, ...expect } = given;
-  // Faults may hold a change up to the end.
+  // Faults can delay a membership change until the end of the run, so its deadline also allows for restarts.
   const comingBackS = BACK_WITHIN_S * failures(timeline);
   const changes = timeline.some(({ fault }) => 'membership' in fault);
   const owed = changes ? { 'membership-within': `${CHANGE_S + comingBackS}s` } : {};
@@ -55,7 +66,10 @@ export function bearable(document: ScenarioDocument): ScenarioDocument {
   };
 }
 
-/** So few machines that any two memberships have one in common: chance leaves three voters, or as many as there were. */
+/**
+ * Limits the spare servers so that any two memberships share a server. Random membership changes leave at
+ * least three voters, or the initial number if that is smaller.
+ */
 function withSomebodyKnown(cluster: ScenarioDocument['cluster']): ScenarioDocument['cluster'] {
   const { replicas, spares } = cluster;
   if (spares === undefined) return cluster;
@@ -63,7 +77,10 @@ function withSomebodyKnown(cluster: ScenarioDocument['cluster']): ScenarioDocume
   return { ...cluster, spares: Math.min(Number(spares), sparesMax) };
 }
 
-/** Those that one replica may have before it, long after the last fault struck. */
+/**
+ * Counts the injected disk and state machine failures. One replica may hit all of them in turn, long after
+ * the last fault was injected.
+ */
 function failures(timeline: Timeline): number {
   const counts = timeline.map(({ fault: { disk, 'state-machine': stateMachine, times = 1 } }) => {
     const { fail, times: operations = 1 } = Object(disk);
@@ -77,7 +94,7 @@ type Timeline = readonly StepDocument[];
 
 function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   const changes = timeline.filter(({ fault }) => 'membership' in fault);
-  // Whoever stays may be two, and then each disk counts.
+  // An explicit removal or demotion may leave two voters, and then no disk can be lost.
   const shrinks = changes.some(({ fault: { membership } }) => !has(membership, 'any'));
   let mayLose = replicas >= 3 && !shrinks;
   const areLate = timeline.some(({ fault }) => has(fault.network, 'latency') && isLate(fault.network));
@@ -91,7 +108,7 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   });
 }
 
-/** Longer than a server needs to come back from nothing. */
+/** A message delay longer than a wiped server needs to rejoin. */
 const LATE_MS = 1_000;
 
 function isLate(network: unknown): boolean {
@@ -109,7 +126,10 @@ function withTrueLeases(timeline: Timeline): Timeline {
   return noticed.filter(oneTrickOfTime(noticed)).map(withinDrift);
 }
 
-/** Of clocks that jump and processes that stand still whichever comes first. */
+/**
+ * Returns a filter that keeps either clock jumps or process pauses, whichever kind comes first in the
+ * timeline.
+ */
 function oneTrickOfTime(timeline: Timeline): (step: StepDocument) => boolean {
   const first = timeline.find((step) => jumps(step) || standsStill(step));
   return first !== undefined && jumps(first) ? (step) => !standsStill(step) : (step) => !jumps(step);

@@ -1,9 +1,12 @@
 import type { Violation } from '../checkers/checker.ts';
 
-/** Violations of one kind: found by the same checker, in the same words but for names and numbers. */
+/**
+ * Returns the key by which violations are deduplicated: the checker's name and the message, with names and
+ * numbers masked.
+ */
 export function bucketOf({ checker, sentence }: Violation): string {
   const words = sentence
-    // The first line says it; what follows are its numbers.
+    // Only the first line describes the violation. The rest is detail.
     .replace(/\n[\s\S]*/, '')
     .replace(/\b[0-9a-f]{16}\b/g, '…')
     .replace(/\bn\d+\b/g, 'a replica')

@@ -12,45 +12,52 @@ import type { TryOutcome, TryRequest } from './try-candidate.ts';
 export interface CampaignOptions {
   readonly crew: Crew;
   readonly seed: number;
-  /** Grow new runs from those that went where none had been. Default: true. */
+  /** Whether to mutate scenarios that reached new coverage, as well as generating new ones. Default: true. */
   readonly guided?: boolean;
-  /** Default: none. */
+  /** The maximum number of runs. Default: no limit. */
   readonly runsMax?: number;
-  /** Asked before each round. */
+  /** Called before each round. The campaign ends when it returns true. */
   readonly isOver: (so: Progress) => boolean;
   readonly onRound?: (so: Progress) => void;
 }
 
-/** How far a campaign is. */
+/** The statistics of a fuzzing campaign so far. */
 export interface Progress {
   readonly runs: number;
   readonly virtualMs: number;
   readonly pictures: number;
-  /** How often each kind of fault struck. */
+  /** The number of injected faults, by kind. */
   readonly struck: ReadonlyMap<string, number>;
-  /** By bucket. */
+  /** The violations found, keyed by `bucketOf`. */
   readonly found: ReadonlyMap<string, FoundByChance>;
 }
 
-/** The first run of a bucket, and the smallest since. */
+/** One distinct kind of violation, with the smallest scenario that has shown it. */
 export interface FoundByChance {
   readonly candidate: Candidate;
   readonly violation: Violation;
-  /** How many runs it took. */
+  /** The number of runs up to its first occurrence. */
   readonly afterRuns: number;
   readonly times: number;
 }
 
 /**
- * Runs of one round are drawn before any of them is seen, so that a campaign of a seed is the same on any number of cores.
+ * The number of runs in a round. All runs of a round are generated before any of their results is used, so
+ * that a seed gives the same campaign on any number of cores.
  */
 const ROUND = 16;
-/** Most are drawn anew: those that grow from a few may all miss what one run in a hundred shows. */
+/**
+ * The share of runs that mutate a corpus entry. Most runs are generated from scratch, because the mutations
+ * of a few scenarios may all miss a bug that one fresh run in a hundred finds.
+ */
 const MUTANTS_PER_MILLE = 300;
-/** The latest that brought something new; older ones have had their turn. */
+/**
+ * The size of the corpus. It keeps the latest scenarios that added coverage, since older ones have already
+ * been mutated.
+ */
 const KEPT_MAX = 200;
 
-/** Tries scenarios until somebody has had enough. */
+/** Fuzzes the cluster with random scenarios until `runsMax` is reached or `shouldStop` returns true. */
 export async function runCampaign(options: CampaignOptions): Promise<Progress> {
   const { crew, guided = true, runsMax = Number.POSITIVE_INFINITY, isOver, onRound } = options;
   const random = SimulatedRandom.fromSeed(options.seed).stream('campaign');
@@ -85,7 +92,7 @@ interface Drawn {
   readonly request: TryRequest;
 }
 
-/** Much like one that is kept, or anew. What no file may hold is drawn again. */
+/** Returns a mutation of a corpus entry, or a new random scenario. Retries until the scenario is valid. */
 function draw(random: SimulatedRandom, kept: readonly Candidate[]): Drawn {
   while (true) {
     const isMutant = kept.length > 0 && random.chance(MUTANTS_PER_MILLE);

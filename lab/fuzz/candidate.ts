@@ -1,13 +1,15 @@
 import { stringify } from 'yaml';
 
-/** A scenario as its file has it: a plain value that `parseScenario` reads once it is text. */
+/**
+ * A scenario as plain data with the keys of a scenario file. `toYaml` turns it into text for `parseScenario`.
+ */
 export interface ScenarioDocument {
   readonly name: string;
   readonly cluster: Settings & { readonly replicas: number };
   readonly network: Settings;
   readonly disk: Settings;
   readonly workload: Settings;
-  /** Whole seconds. */
+  /** The duration in seconds, an integer. */
   readonly duration: number;
   readonly timeline: readonly StepDocument[];
   readonly expect: Settings;
@@ -15,25 +17,25 @@ export interface ScenarioDocument {
 
 export type Settings = Readonly<Record<string, unknown>>;
 
-/** A fault, under the key of its kind. Milliseconds. */
+/** One timeline step. `at` and `for` are in milliseconds, and `fault` has the fault's kind as its key. */
 export interface StepDocument {
   readonly at: number;
   readonly for?: number;
   readonly fault: Settings;
 }
 
-/** What is tried. */
+/** One input of the fuzzer: a scenario and the seed to run it with. */
 export interface Candidate {
   readonly document: ScenarioDocument;
   readonly seed: number;
 }
 
-/** What its YAML file holds. */
+/** Returns the text of the scenario's YAML file. */
 export function toYaml(document: ScenarioDocument): string {
   return stringify(asWritten(document), { lineWidth: 120, aliasDuplicateObjects: false });
 }
 
-/** As a reader of that file finds it. */
+/** Returns the value that parsing the scenario's YAML file would produce. */
 export function asWritten({ duration, timeline, ...rest }: ScenarioDocument): Settings {
   const filled = Object.entries(rest).filter(
     ([, value]) => typeof value !== 'object' || Object.keys(value).length > 0,

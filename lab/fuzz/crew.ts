@@ -1,20 +1,23 @@
 import { Worker } from 'node:worker_threads';
 import { type TryOutcome, type TryRequest, tryCandidate } from './try-candidate.ts';
 
-/** Who runs candidates. Outcomes come in the order of the requests, however many are at work. */
+/** Runs fuzzer inputs. Outcomes are returned in request order, regardless of the number of workers. */
 export interface Crew {
-  /** @param isEnough - once it holds for an outcome no more are begun, and the last requests have none. */
+  /**
+   * @param shouldStop - Once it returns true for an outcome, no more requests are started, and the remaining
+   *   ones have no outcome.
+   */
   tryAll(requests: readonly TryRequest[], isEnough?: (outcome: TryOutcome) => boolean): Promise<TryOutcome[]>;
   close(): Promise<void>;
 }
 
-/** In this thread, one after another. */
+/** Runs the requests one after another in the current thread. */
 export const soloCrew: Crew = {
   tryAll: (requests, isEnough) => takeInTurn([tryCandidate], requests, isEnough),
   close: () => Promise.resolve(),
 };
 
-/** A thread for each job; each takes the next request as soon as it is free. */
+/** Runs requests on `jobs` worker threads. Each thread takes the next request as soon as it is free. */
 export class WorkerCrew implements Crew {
   readonly #workers: readonly Worker[];
 
@@ -57,7 +60,7 @@ async function takeInTurn(
   return outcomes;
 }
 
-/** What a worker answers. */
+/** The message that a worker thread sends back for a request. */
 export type Answer = { readonly outcome: TryOutcome } | { readonly error: unknown };
 
 function ask(worker: Worker, request: TryRequest): Promise<TryOutcome> {
@@ -69,7 +72,7 @@ function ask(worker: Worker, request: TryRequest): Promise<TryOutcome> {
     const onMessage = (answer: Answer): void =>
       done(() => ('outcome' in answer ? resolve(answer.outcome) : reject(answer.error)));
     const onError = (error: unknown): void => done(() => reject(error));
-    const onExit = (): void => done(() => reject(new Error('a worker ended')));
+    const onExit = (): void => done(() => reject(new Error('a fuzzer worker exited unexpectedly')));
     worker.on('message', onMessage).on('error', onError).on('exit', onExit);
     worker.postMessage(request);
   });

@@ -5,9 +5,10 @@ import { drawStep, drawSteps, type Room } from './draw-steps.ts';
 import { aboutTime, type Family, families, pick, themes } from './families.ts';
 
 /**
- * Scenarios by chance. Which families of faults are at work is itself drawn, so that a run may be about one thing only; and
- * settings are small on purpose, or nothing ever fills up, is compacted or restored within seconds. Most clusters elect quickly:
- * the same seconds then hold several leaders.
+ * Generates a random scenario. The set of enabled fault families is itself random (swarm testing), so a run
+ * can focus on one kind of fault. Limits are deliberately small, so that buffers fill up, logs are compacted
+ * and snapshots are restored within seconds. Most clusters get short election timeouts, so that a run has
+ * several leaders.
  */
 export function drawDocument(random: SimulatedRandom): ScenarioDocument {
   const replicas = pick(random, [1, 2, 3, 3, 3, 3, 4, 5, 5]);
@@ -20,7 +21,8 @@ export function drawDocument(random: SimulatedRandom): ScenarioDocument {
     isFast,
     isCalm: isFast && random.chance(250),
     hasSessions: random.chance(250),
-    // Nothing but time can make a lease last too long, and it shows where answers are under way for a while.
+    // Only timing faults can make a lease last too long, and the bug shows only if responses are in flight
+    // for a while.
     readsByLease: isAboutTime || random.chance(250),
     isFar: random.chance(isAboutTime ? 900 : 250),
   };
@@ -44,8 +46,9 @@ export function drawDocument(random: SimulatedRandom): ScenarioDocument {
 }
 
 /**
- * Most timelines are crowded: a bug needs several things to come together, and a fault more costs no time. With more than three in
- * a second nobody is served any more, and less is found.
+ * Generates the faults of a scenario. Most timelines are dense, because bugs need several faults to coincide
+ * and an extra fault costs no run time. Above three faults per second, though, the cluster serves no requests
+ * and fewer bugs are found.
  */
 function drawTimeline(random: SimulatedRandom, room: Room, { isCalm }: Manner): StepDocument[] {
   const stay = (step: StepDocument): StepDocument => untilTheEnd(step, room.duration);
@@ -59,7 +62,10 @@ function drawTimeline(random: SimulatedRandom, room: Room, { isCalm }: Manner): 
   return drawn.map((step, at) => (at < staying ? stay(step) : step));
 }
 
-/** Nothing else lasts for as long in real clusters: machines restart, and a wrong rule of a firewall stays. */
+/**
+ * Returns the partition families, if the cluster is large enough for them. Partitions are the most realistic
+ * long-lasting fault: machines restart, but a wrong firewall rule stays.
+ */
 function linksOf({ replicas, families: atWork }: Room): readonly Family[] {
   const links = families.filter(({ name, replicasMin }) => name === 'partition' && replicas >= replicasMin);
   return links.length > 0 ? links : (atWork ?? families);
@@ -71,15 +77,18 @@ function untilTheEnd(step: StepDocument, duration: number): StepDocument {
   return { ...step, at, for: duration * 1_000 - at };
 }
 
-/** What cluster and clients have to agree on. */
+/** The random choices that the cluster, network and workload settings must agree on. */
 interface Manner {
-  /** A fault lasts for many elections. */
+  /** Election timeouts are short, so a fault spans many elections. */
   readonly isFast: boolean;
-  /** A fault or two strike at the beginning and stay: what is owed meanwhile shows only where nothing else happens. */
+  /**
+   * Only one or two faults are injected, at the start, and they last for the whole run. Liveness during a
+   * fault can be checked only if no other fault interferes.
+   */
   readonly isCalm: boolean;
   readonly hasSessions: boolean;
   readonly readsByLease: boolean;
-  /** Between distant places something is always under way, whatever strikes. */
+  /** The network has high latency, so messages are always in flight when a fault is injected. */
   readonly isFar: boolean;
 }
 
@@ -93,13 +102,13 @@ function drawCluster(random: SimulatedRandom, { isFast, hasSessions, readsByLeas
   const snapshots = {
     entries: random.integer(5, 50),
     'keep-entries': pick(random, [0, 0, 5, 20]),
-    // In many messages, or in one.
+    // Send snapshots either in many small chunks or in a single message.
     ...(random.chance(400) ? { chunk: '256B' } : {}),
   };
   return {
     ...(isFast ? { 'election-timeout': '150ms..300ms', heartbeat: '30ms' } : {}),
     ...(readsByLease ? { 'clock-drift': `${driftPercent}%` } : {}),
-    // Fewer than there are clients, now and then.
+    // Sometimes allow fewer sessions than there are clients.
     ...(hasSessions && random.chance(500) ? { sessions: { max: random.integer(1, 5) } } : {}),
     ...(random.chance(800) ? { snapshots } : {}),
     ...(random.chance(350) ? { limits } : {}),
@@ -124,14 +133,17 @@ function drawWorkload(
   const writesAtEach = random.chance(200);
   return {
     clients: random.integer(1, 7),
-    // Each operation costs as much as a tenth of a quiet second, and few bugs need many.
+    // Keep the rate low. One operation costs as much to simulate as 100 ms of idle time, and few bugs need
+    // many operations.
     'operations-per-second': pick(random, [5, 10, 20, 40]),
-    // A read is stale only if its own key was written meanwhile.
+    // Use few keys, because a stale read is visible only if its key was written in the meantime.
     keys: pick(random, [1, 1, 1, 2, 5]),
-    // What is owed is counted in it. Yet who waits for longer is still there when a leader that stood still comes back.
+    // Liveness deadlines are multiples of the client timeout, which favours a short one. But only a client
+    // with a long timeout is still waiting when a paused leader resumes.
     ...(isFast ? { timeout: isCalm ? '300ms' : pick(random, ['300ms', '1s']) } : {}),
     ...(readsByLease ? { reads: 'lease' } : {}),
-    // Where each hands writes on, it is always another one that acknowledges them.
+    // `all` reads from every replica whenever the acknowledging replica changes. With `writes-at: each` that
+    // happens on every write, so use `each` instead.
     ...(random.chance(800) ? { 'reads-at': writesAtEach ? 'each' : 'all' } : {}),
     ...(writesAtEach ? { 'writes-at': 'each' } : {}),
     ...(random.chance(150) ? { outside: pick(random, ['half', 'all']) } : {}),

@@ -3,14 +3,17 @@ import type { SimulatedRandom } from '../world/simulated/random.ts';
 import type { Settings, StepDocument } from './candidate.ts';
 import { type Family, families, pick } from './families.ts';
 
-/** Where a step has to fit in. */
+/** The properties of a scenario that constrain its generated steps. */
 export interface Room {
   readonly replicas: number;
-  /** Whole seconds. */
+  /** The scenario's duration in seconds, an integer. */
   readonly duration: number;
-  /** Default: all that fit. */
+  /** The fault families to choose from. Default: all that the cluster is large enough for. */
   readonly families?: readonly Family[];
-  /** Most faults last for about as long as an election, or a few. Default: as long as they like. */
+  /**
+   * If set, most faults last from about one to a few times this election timeout. By default, a fault lasts
+   * any time up to its family's maximum.
+   */
   readonly electionMs?: number;
 }
 
@@ -18,7 +21,7 @@ type Lasting = StepDocument & { readonly for: number };
 
 const lasts = (step: StepDocument): step is Lasting => step.for !== undefined;
 
-/** One more fault for a scenario of that size, and now and then a second one that makes the most of it. */
+/** Generates a random fault, and sometimes a second one that is timed to make the first more dangerous. */
 export function drawSteps(random: SimulatedRandom, room: Room): StepDocument[] {
   const step = drawStep(random, room);
   const isFailedDisk = step.for === undefined && 'disk' in step.fault;
@@ -27,8 +30,9 @@ export function drawSteps(random: SimulatedRandom, room: Room): StepDocument[] {
 }
 
 /**
- * What an operator asked for takes a moment, and something strikes in that moment. What a disk that failed has lost shows once
- * the power is gone too.
+ * Generates a fault within 500 ms after an instantaneous step. After an operator's request, a random fault
+ * hits the operation while it is in progress. After a disk fault, a power loss exposes the data that the disk
+ * has lost.
  */
 function soonAfter(
   random: SimulatedRandom,
@@ -44,12 +48,14 @@ function soonAfter(
 }
 
 /**
- * Whoever leads does not hear what happened meanwhile, or only what was under way when it was cut off; and whichever is over first,
- * it may be heard while it still is in trouble.
+ * Aims `step` at the leader, and also partitions the leader from the others. The leader then misses what
+ * happens in the meantime, apart from messages already in flight. The two faults end independently, so the
+ * leader may be reachable again while it is still faulty.
  */
 function cutOffAsWell(random: SimulatedRandom, { duration }: Room, step: Lasting): StepDocument[] {
   const { burst: _, when: __, every: ___, times: ____, ...alone } = step.fault;
-  // Whoever does not answer any more is not found as the leader, so it is cut off first, or soon.
+  // The `leader` selector cannot find a replica that has stopped responding, so the partition starts first,
+  // or soon after the fault.
   const at = step.at + (random.chance(500) ? 0 : random.integer(0, Math.min(step.for, 500)));
   const cutOffFor = Math.min(random.integer(500, 3_500), duration * 1_000 - at);
   return [
@@ -58,7 +64,7 @@ function cutOffAsWell(random: SimulatedRandom, { duration }: Room, step: Lasting
   ];
 }
 
-/** The same on somebody else. */
+/** Returns the same fault with `selector` as its target. */
 function aimedAt(selector: string, struck: Settings): Settings {
   return Object.fromEntries(
     Object.entries(struck).map(([name, what]) => {
@@ -68,11 +74,12 @@ function aimedAt(selector: string, struck: Settings): Settings {
   );
 }
 
-/** One fault alone. */
+/** Generates one random fault. */
 export function drawStep(random: SimulatedRandom, room: Room): StepDocument {
   const { replicas, duration, families: given } = room;
   const fit = given ?? families.filter(({ replicasMin }) => replicas >= replicasMin);
-  // In half by name first: some have many shapes, and would leave the others no turn.
+  // Half of the time, choose by fault name first. Otherwise the names with many variants would crowd out the
+  // rest.
   const ofAny = pick(random, fit);
   const name = random.chance(500) ? ofAny.name : pick(random, [...new Set(fit.map((family) => family.name))]);
   const { longestMs, draw } =
@@ -86,7 +93,8 @@ export function drawStep(random: SimulatedRandom, room: Room): StepDocument {
   const struck = { [name]: draw(random, replicas) };
   const event = random.chance(200) ? { when: pick(random, triggers) } : null;
   const fault = {
-    // Logs part by more than a few entries only where many writes are open.
+    // Sometimes add a burst of writes, because logs diverge by more than a few entries only if many writes
+    // are pending.
     ...(random.chance(250) ? { burst: random.integer(5, 80) } : {}),
     ...event,
     ...(event !== null && random.chance(500) ? aimedAt('it', struck) : struck),
@@ -103,13 +111,17 @@ export function drawStep(random: SimulatedRandom, room: Room): StepDocument {
 
 function drawLength(random: SimulatedRandom, longestMs: number, { electionMs }: Room): number {
   if (electionMs !== undefined && random.chance(700)) {
-    // Too short to elect another leader, or long enough for that one to serve for a while.
+    // Cover both cases: too short to elect a new leader, and long enough for a new leader to serve for a
+    // while.
     return Math.round((electionMs * random.integer(60, 250)) / 100);
   }
   return random.integer(50, longestMs);
 }
 
-/** What comes once seldom meets the one moment in which it does harm. */
+/**
+ * Returns settings that repeat a fault, because a single injection rarely hits the moment at which it does
+ * harm.
+ */
 function comesAgain(random: SimulatedRandom, lasts: number, left: number): Settings {
   const every = lasts + random.integer(100, 1_000);
   const times = Math.min(random.integer(2, 7), Math.floor(left / every));

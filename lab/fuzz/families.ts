@@ -1,9 +1,12 @@
 import type { SimulatedRandom } from '../world/simulated/random.ts';
 import type { Settings } from './candidate.ts';
 
-/** What may strike, and how long at most; null: for a moment. */
+/**
+ * A generator for one variant of a fault. `longestMs` is its maximum duration, or null if the fault is
+ * instantaneous.
+ */
 export interface Family {
-  /** The key in a scenario file. */
+  /** The fault's key in a scenario file. */
   readonly name: string;
   readonly longestMs: number | null;
   readonly replicasMin: number;
@@ -40,9 +43,9 @@ export const families: readonly Family[] = [
     on: one(random),
     direction: pick(random, ['outgoing', 'incoming']),
   })),
-  // Whoever hears nobody campaigns for as long.
+  // A follower that receives no messages keeps campaigning for as long as the fault lasts.
   family('partition', 5_000, 3, () => ({ on: 'one follower', direction: 'incoming' })),
-  // One link alone: both still hear everybody else.
+  // Cut a single link. Both ends can still reach all other replicas.
   family('partition', 4_000, 3, (random) => ({
     on: 'leader',
     from: 'one follower',
@@ -56,7 +59,7 @@ export const families: readonly Family[] = [
     duplicate: `${random.integer(0, 60)}%`,
     latency: pick(random, ['1ms..50ms', '20ms..100ms']),
   })),
-  // Answers that come after the next question.
+  // Latency so high that a response can arrive after the next request was sent.
   family('network', 4_000, 3, (random, replicas) => ({
     on: pick(random, ['all', 'all', whom(random, replicas)]),
     latency: pick(random, ['80ms..120ms', '50ms..500ms', '10ms..1500ms']),
@@ -70,7 +73,7 @@ export const families: readonly Family[] = [
     fail: pick(random, ['read', 'write', 'sync']),
     times: pick(random, [1, 1, 2, 4]),
   })),
-  // Whoever tries again is told that all is well.
+  // A single failed sync, after which a retry reports success.
   family('disk', null, 1, (random, replicas) => ({ on: whom(random, replicas), fail: 'sync' })),
   family('disk', 4_000, 1, (random, replicas) => ({
     on: whom(random, replicas),
@@ -87,7 +90,8 @@ export const families: readonly Family[] = [
     rot: pick(random, ['blocks', 'hard-state', 'identity', 'mark', 'floor', 'snapshots']),
     places: pick<unknown>(random, [1, 3, 'all']),
   })),
-  // Once: a process takes a second to start again, and a scenario may have a dozen of these.
+  // Throw only once, because a process takes a second to restart and a scenario may have a dozen of these
+  // faults.
   family('state-machine', null, 1, (random, replicas) => ({ on: whom(random, replicas), throw: 1 })),
   family('state-machine', 3_000, 1, (random, replicas) => ({
     on: whom(random, replicas),
@@ -100,20 +104,22 @@ export const families: readonly Family[] = [
       : { rate: pick(random, [0.3, 0.5, 0.9, 1.1, 2]) }),
   })),
   family('hand-over', null, 2, () => 'one follower'),
-  // Whatever is legal by then.
+  // Random membership changes, chosen among those that are valid when the step runs.
   family('membership', null, 1, (random) => ({ any: random.integer(1, 6) })),
-  // What is a quorum of those who stay is none of all.
+  // Remove or demote two of five voters, so that a quorum of the new configuration is not a quorum of the old
+  // one.
   family('membership', null, 5, (random) => ({ [pick(random, ['remove', 'demote'])]: '2 followers' })),
   family('wipe', 1_000, 3, one),
   family('wipe', 1_000, 3, (random) => ({ on: one(random), joins: true })),
 ];
 
-/** What makes leaders lead on, or believe so, though their time is over. */
+/** The faults that can make a leader keep acting as leader after it has been replaced. */
 export const aboutTime: readonly string[] = ['suspend', 'pause', 'clock', 'partition', 'hand-over'];
 
 /**
- * What belongs together: alone, each of them seldom meets the others of its kind in one short run. Some stand here several times:
- * leases, clocks and distances have to come together too, and so have the steps of a change and what strikes in between.
+ * Groups of related faults to enable together. Chosen independently, they would rarely coincide in one short
+ * run. Timing and membership faults appear more than once, because their bugs need several conditions at
+ * once: leases, clocks and latency, or a fault between the steps of a membership change.
  */
 export const themes: readonly (readonly string[])[] = [
   aboutTime,
@@ -132,6 +138,6 @@ function whom(random: SimulatedRandom, replicas: number): string {
 
 export function pick<T>(random: SimulatedRandom, some: readonly T[]): T {
   const one = some[random.integer(0, some.length)];
-  if (one === undefined) throw new Error('nothing to pick from');
+  if (one === undefined) throw new Error('cannot pick from an empty list');
   return one;
 }

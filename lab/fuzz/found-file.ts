@@ -1,7 +1,7 @@
 import { toYaml } from './candidate.ts';
 import type { Shrunk } from './shrink.ts';
 
-/** How many of the first seeds fail. */
+/** How many of the seeds 1 to `seeds` make the scenario fail. */
 export interface Repeats {
   readonly failed: number;
   readonly seeds: number;
@@ -11,26 +11,29 @@ const LINE = 110;
 
 export interface FoundFile {
   readonly name: string;
-  /** The way from the file to the schema of scenarios. */
+  /** The path of the scenario JSON schema, relative to the file. */
   readonly schema: string;
-  /** null: nobody counted. */
+  /** Null if the failure rate was not measured. */
   readonly repeats: Repeats | null;
 }
 
-/** A scenario that was found, as a file: what it shows, how to see it, and the scenario itself. */
+/**
+ * Returns the text of a scenario file for a counterexample. Its header comment describes the violation and
+ * how to reproduce it.
+ */
 export function foundFile({ candidate, violation }: Shrunk, { name, schema, repeats }: FoundFile): string {
   const { document, seed } = candidate;
   const about = [
     `# yaml-language-server: $schema=${schema.replaceAll('\\', '/')}`,
     '#',
-    ...wrapped(`Found by \`kontiki fuzz\`, and made as small as it got. Broken: ${violation.checker}.`),
+    ...wrapped(`Counterexample found and shrunk by \`kontiki fuzz\`. Failed checker: ${violation.checker}.`),
     ...wrapped(violation.sentence.split('\n')[0] ?? ''),
-    `# To see it: \`kontiki run <this file> --seed ${seed}\`${repeats === null ? '' : `; of seeds 1 to ${repeats.seeds} ${repeats.failed} fail`}`,
+    `# To reproduce: \`kontiki run <this file> --seed ${seed}\`${repeats === null ? '' : `; fails with ${repeats.failed} of seeds 1 to ${repeats.seeds}`}`,
   ];
   return `${about.join('\n')}\n${toYaml({ ...document, name })}`;
 }
 
-/** As comments. */
+/** Wraps `text` into YAML comment lines. */
 function wrapped(text: string): string[] {
   const lines: string[] = [];
   let line = '#';

@@ -5,10 +5,13 @@ import { drawDocument } from './draw-document.ts';
 import { drawSteps } from './draw-steps.ts';
 import { pick } from './families.ts';
 
-/** More strike at once that nobody serves than make anything new. */
+/**
+ * The most faults in a mutated scenario. With more, the cluster mostly just stops serving requests, which
+ * reaches no new states.
+ */
 const STEPS_MAX = 16;
 
-/** Another scenario that is much like this one. `other` may give some of its faults. */
+/** Returns a random mutation of a scenario. Some faults may be copied from `other` (crossover). */
 export function mutate(
   random: SimulatedRandom,
   { document, seed }: Candidate,
@@ -25,11 +28,14 @@ export function mutate(
     changed = { ...changed, timeline };
   }
   if (random.chance(300)) changed = elsewhere(changed, drawDocument(random));
-  // The same chance keeps all that happens before the first change as it was.
+  // Usually keep the seed, so that the run is identical up to the first mutated step.
   return { document: changed, seed: random.chance(700) ? seed : random.integer(1, 2 ** 31) };
 }
 
-/** The same faults in another world: settings that are never drawn anew would be those of the first few that were kept. */
+/**
+ * Combines the faults of `document` with the settings of `other`. Without this mutation, all mutated runs
+ * would keep the settings of the first few corpus entries.
+ */
 function elsewhere(document: ScenarioDocument, other: ScenarioDocument): ScenarioDocument {
   const { network, disk, workload } = other;
   const { replicas, spares } = document.cluster;
@@ -67,7 +73,8 @@ const mutations: readonly Mutation[] = [
         ? step
         : { ...step, for: Math.max(1, Math.round((step.for * random.integer(3, 30)) / 10)) },
     ),
-  // Who fits into the other cluster may not fit into this one.
+  // Crossover. Skip it if the other cluster is larger, because its faults may need more replicas than this
+  // one has.
   (_, { timeline, cluster }, other) =>
     other.cluster.replicas > cluster.replicas
       ? timeline

@@ -3,9 +3,10 @@ import type { RaftState } from '../../src/raft/state.ts';
 import { endsProcess, type WorldObservation } from '../checkers/checker.ts';
 
 /**
- * What a cluster looks like from afar: of each living replica its role, and how its term ranks among theirs, sorted so that names do
- * not matter. Runs that show a picture which none had before went where none had been. Coarse on purpose: with everything in
- * it every run is new, and nothing guides.
+ * Collects the coverage signatures of a run. A signature summarizes the cluster's state: each running
+ * replica's role, a few status flags and the rank of its term, sorted so that replica names do not matter. A
+ * run that produces a new signature has reached new behaviour. Signatures are deliberately coarse, since with
+ * more detail every run would be new and coverage would give no guidance.
  */
 export class Pictures {
   readonly #seen = new Set<string>();

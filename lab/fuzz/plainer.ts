@@ -1,6 +1,9 @@
 import type { ScenarioDocument, Settings } from './candidate.ts';
 
-/** The same faults in a smaller cluster, for a shorter time, with fewer clients and settings; the greatest steps first. */
+/**
+ * Yields simpler variants of a scenario for the shrinker, biggest reductions first: fewer replicas, a shorter
+ * duration, faults without repetition or triggers, default settings, and a smaller workload.
+ */
 export function* plainer(document: ScenarioDocument): Generator<ScenarioDocument> {
   const { timeline, cluster, duration, workload } = document;
   for (const replicas of [1, 3, cluster.replicas - 1]) {

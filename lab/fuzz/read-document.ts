@@ -3,7 +3,10 @@ import { scenarioOf } from '../scenario/parse.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { asWritten, type ScenarioDocument } from './candidate.ts';
 
-/** As a file that holds it would be read; null where no file may hold it: what chance puts together may contradict itself. */
+/**
+ * Parses a generated scenario as if it came from a file. Returns null if it is invalid, since random settings
+ * can contradict each other.
+ */
 export function readDocument(document: ScenarioDocument): Scenario | null {
   try {
     return scenarioOf(asWritten(document), 'fuzz');

@@ -11,16 +11,20 @@ import type { TryOutcome } from './try-candidate.ts';
 export interface Shrunk {
   readonly candidate: Candidate;
   readonly violation: Violation;
-  /** Runs that it took. */
+  /** The number of runs that shrinking took. */
   readonly runs: number;
 }
 
-/** Without one fault chance goes another way, so a smaller scenario gets its own seed, and so many others once little is left. */
+/**
+ * The number of extra seeds to try in the second shrinking pass. Removing a fault changes the later random
+ * choices, so a smaller scenario may fail only with a different seed.
+ */
 const OTHER_SEEDS = 8;
 
 /**
- * Makes a scenario as small as it gets while the same kind of thing goes wrong: first without faults, then with fewer
- * replicas and clients, shorter, and with settings as nobody wrote them. Over when nothing more can go, or there is no time left.
+ * Shrinks a failing scenario while it still shows the same kind of violation. Removes faults first, then
+ * reduces replicas, clients and duration, and resets settings to their defaults. Stops when nothing more can
+ * be removed or time runs out.
  */
 export async function shrink(
   crew: Crew,
@@ -46,7 +50,7 @@ interface Read {
   readonly scenario: Scenario;
 }
 
-/** The smallest scenario so far, and what was tried already. */
+/** The state of the shrinker: the smallest failing scenario so far, and the attempts that did not fail. */
 class Attempts {
   smallest: Omit<Shrunk, 'runs'>;
   runs = 0;
@@ -63,14 +67,17 @@ class Attempts {
     this.smallest = found;
   }
 
-  /** Whether the same goes wrong there; then it is the smallest from now on. */
+  /**
+   * Runs a smaller scenario and returns whether it shows the same kind of violation. If so, it becomes
+   * `smallest`.
+   */
   async fails(smaller: ScenarioDocument): Promise<boolean> {
     const document = bearable(smaller);
     const scenario = readDocument(document);
     if (scenario === null) return false;
     const { seed } = this.smallest.candidate;
     const others = Array.from({ length: this.otherSeeds }, (_, at) => at + 1);
-    // The own seed first: it does in most cases.
+    // Try the current seed first, because it usually still fails.
     const smallest = { document, scenario };
     return (await this.#failsWith(smallest, [seed])) || (await this.#failsWith(smallest, others));
   }
@@ -82,7 +89,7 @@ class Attempts {
     const isTheSame = ({ violation }: TryOutcome): boolean =>
       violation !== null && bucketOf(violation) === this.#bucket;
     const requests = untried.map((seed) => ({ scenario, seed }));
-    // Those after the first that fails are not looked at: how many there are depends on the number of workers.
+    // Ignore the outcomes after the first failure, because their number depends on the number of workers.
     for (const [at, outcome] of (await this.#crew.tryAll(requests, isTheSame)).entries()) {
       const { violation } = outcome;
       const seed = untried[at];
@@ -98,7 +105,10 @@ class Attempts {
   }
 }
 
-/** What begins after the violation has no part in it, and each run is the shorter without it. */
+/**
+ * Removes the faults that start after the violation. They cannot have caused it, and later runs are faster
+ * without them.
+ */
 async function dropWhatCameAfter(attempts: Attempts): Promise<void> {
   const { candidate, violation } = attempts.smallest;
   const { document } = candidate;
@@ -106,7 +116,7 @@ async function dropWhatCameAfter(attempts: Attempts): Promise<void> {
   if (timeline.length < document.timeline.length) await attempts.fails({ ...document, timeline });
 }
 
-/** By halves, then by quarters, and at last one by one. */
+/** Tries to remove faults in chunks: halves, then quarters, and finally one at a time. */
 async function dropFaults(attempts: Attempts): Promise<void> {
   const all = attempts.smallest.candidate.document.timeline.length;
   for (let size = Math.ceil(all / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
@@ -119,7 +129,10 @@ async function dropFaults(attempts: Attempts): Promise<void> {
   }
 }
 
-/** Begins anew after each success: what was tried in vain may go now, and what comes first counts most. */
+/**
+ * Applies simplifications until none keeps the failure. Starts over after each success, because an earlier,
+ * bigger simplification may work now.
+ */
 async function simplify(attempts: Attempts): Promise<void> {
   let isPlainer = true;
   while (isPlainer) {

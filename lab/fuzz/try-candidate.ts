@@ -3,7 +3,7 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { runScenario } from '../world/simulated/run-scenario.ts';
 import { Pictures } from './pictures.ts';
 
-/** What is to be run; plain data, so that it can go to another thread. */
+/** A scenario and seed to run. Plain data, so that it can be sent to a worker thread. */
 export interface TryRequest {
   readonly scenario: Scenario;
   readonly seed: number;
@@ -11,17 +11,17 @@ export interface TryRequest {
 
 export interface TryOutcome {
   readonly pictures: readonly string[];
-  /** null: it held. A run that shows nothing counts as one that held. */
+  /** Null if the run passed. An inconclusive run counts as passed. */
   readonly violation: Violation | null;
   readonly virtualMs: number;
-  /** Kinds of what struck. */
+  /** The kind of each injected fault. */
   readonly struck: readonly string[];
 }
 
 export async function tryCandidate({ scenario, seed }: TryRequest): Promise<TryOutcome> {
   const pictures = new Pictures();
   const { stackTraceLimit } = Error;
-  // Thousands of requests are refused, and nobody reads where.
+  // Skip stack traces for speed. A run refuses thousands of requests, and their traces are never read.
   Error.stackTraceLimit = 0;
   const result = await runScenario(scenario, {
     seed,

@@ -3,22 +3,26 @@ import type { Action } from './action.ts';
 import { Run } from './run.ts';
 import type { World } from './world.ts';
 
-/** A step of a timeline. */
+/** One fault on the timeline of the exported scenario. */
 interface Fault {
   readonly atMs: number;
   readonly what: string;
-  /** What has to be over for it to end: links, or a replica that is down. Empty: it ends by itself. */
+  /**
+   * The links that must heal, or the replica that must restart, for the fault to end. Empty if the fault has
+   * no duration.
+   */
   readonly until: Set<string>;
   endMs: number | null;
 }
 
-/** Clients go on for a while after the last fault. */
+/** How long the scenario keeps running after its last fault. */
 const AFTERWARDS_MS = 10_000;
 
 /**
- * What was done so far as a file for `kontiki run`. There clients propose, another seed elects others and time begins with the
- * first leader; so the leader of the moment is called `leader`, and what was done before is left out, as is whatever was
- * done to single messages.
+ * Exports the actions so far as a scenario file for `kontiki run`. In a scenario, simulated clients make the
+ * proposals, a different seed elects different leaders, and time starts at the first election. The export
+ * therefore calls the current leader `leader`. It omits actions from before the first election, and actions
+ * on individual messages.
  */
 export function asScenario(run: Run): string {
   const again = new Run(run.setup, run.done);
@@ -39,8 +43,8 @@ export function asScenario(run: Run): string {
     endFaults(faults, step.atMs, action, again.world);
     const begun = faultOf(action, led, changed);
     if (begun === 'none') continue;
-    if (begun === 'unsaid') left.add('what was done to single messages');
-    else if (beganAt === null) left.add('what was done before there was a leader');
+    if (begun === 'unsaid') left.add('actions on individual messages');
+    else if (beganAt === null) left.add('actions before the first leader was elected');
     else faults.push({ atMs: step.atMs - beganAt, endMs: null, ...begun });
   }
   for (const fault of faults) if (fault.endMs !== null) fault.endMs -= beganAt ?? 0;
@@ -98,14 +102,16 @@ function fileOf({ setup }: Run, faults: readonly Fault[], left: readonly string[
   const lastMs = Math.max(0, ...faults.map(({ atMs, endMs }) => endMs ?? atMs));
   return [
     ...(left.length === 0 ? [] : [`# Left out: ${left.join(', and ')}.`]),
-    ...(isAnybody ? ['# Each "one follower" is chosen anew: it may be another one than here.'] : []),
+    ...(isAnybody
+      ? ['# Each "one follower" is chosen independently, and may differ from the one in the playground.']
+      : []),
     'name: from-the-playground',
     `cluster: {replicas: ${setup.replicas}${spares === 0 ? '' : `, spares: ${spares}`}}`,
     'workload: {clients: 5, operations-per-second: 20}',
     `duration: ${Math.ceil((lastMs + AFTERWARDS_MS) / 1000)}s`,
     ...(faults.length === 0 ? [] : ['timeline:']),
     ...faults.map(({ atMs, endMs, what }) => {
-      // What is over in the same moment lasts as little as a file can say.
+      // A fault that ended in the same millisecond gets the shortest duration that a scenario allows.
       const lasting = endMs === null ? '' : `, for: ${Math.max(1, endMs - atMs)}ms`;
       return `  - {at: ${atMs}ms${lasting}, ${what}}`;
     }),

@@ -2,13 +2,16 @@ import { uniformInt } from 'pure-rand/distribution/uniformInt';
 import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import type { RandomSource } from '../../src/raft/options.ts';
 
-/** A stream of its own for each name: what happens to one replica changes no draw of another. */
+/**
+ * Returns a separate random stream for each name, so that what happens to one replica does not change the
+ * random numbers of another.
+ */
 export function chanceOf(seed: number, name: string): RandomSource {
   const generator = xoroshiro128plus(hashOf(`${seed}/${name}`));
   return { integer: (from, to) => uniformInt(generator, from, to - 1) };
 }
 
-/** FNV-1a, and murmur's last mix: names that differ in one letter give streams that differ in all. */
+/** FNV-1a followed by MurmurHash3's finalizer, so that similar names give unrelated streams. */
 function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) {

@@ -4,8 +4,8 @@ import { type Done, type Moment, Run } from './run.ts';
 import { REPLICAS_MAX, type Setup } from './world.ts';
 
 /**
- * A moment of a run as the end of an address, short and readable: the cluster and its seed, what was done (`crash-n1` after
- * 40 steps at 812 ms), and the moment.
+ * Encodes a moment of a run as a short, readable URL fragment. It holds the cluster size and seed, each
+ * action so far (below, `crash-n1` after 40 steps at 812 ms), and the current step and time.
  *
  *     5.7_crash-n1.40.812_propose-n2.90.2034_at.104.2100
  */
@@ -18,7 +18,7 @@ export function linkOf(setup: Setup, done: readonly Done[], { steps, atMs }: Mom
   ].join('_');
 }
 
-/** @returns null where it says nothing that could be shown. */
+/** Replays the run that a URL fragment describes. Returns null if the fragment is invalid. */
 export function runOf(link: string): Run | null {
   const [first = '', ...rest] = link.split('_');
   const setup = /^([3-7])\.(\d{1,9})$/.exec(first);

@@ -2,22 +2,28 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Envelope } from '../../src/raft/message.ts';
 import { chanceOf } from './chance.ts';
 
-/** Whole milliseconds, one way. Slow for a local network, so that messages can be seen to pass each other. */
+/**
+ * The range of one-way latencies, in integer milliseconds. It is slow for a LAN, so that the user can watch
+ * messages pass each other.
+ */
 const LATENCY_MS = { from: 14, to: 30 };
 
 export interface Travelling {
-  /** 1, 2, 3, ... in the order of sending. */
+  /** A sequence number, starting at 1, in the order of sending. */
   readonly id: number;
   readonly envelope: Envelope;
   sentAt: number;
   arrivesAt: number;
-  /** Since when it stands still; null while it moves. */
+  /** The time at which the user paused the message, or null while it is moving. */
   heldAt: number | null;
-  /** Its link was cut before it had passed the middle: it comes no further. */
+  /** True if the link was cut before the message passed its midpoint. The message will not arrive. */
   lost: boolean;
 }
 
-/** Links of constant latency, which keep the order of messages; and what is on its way. */
+/**
+ * The simulated network and its messages in flight. Each link has a constant latency, and so preserves
+ * message order.
+ */
 export class Network {
   travelling: Travelling[] = [];
   readonly #cuts = new Set<string>();
@@ -28,7 +34,7 @@ export class Network {
     this.#seed = seed;
   }
 
-  /** As `n1-n2`. */
+  /** The links that are cut, each written as `n1-n2`. */
   get cuts(): readonly string[] {
     return [...this.#cuts];
   }
@@ -50,7 +56,7 @@ export class Network {
     });
   }
 
-  /** @returns whether anything changed. */
+  /** Cuts or restores the link between two replicas. Returns whether its state changed. */
   setCut(now: number, [a, b]: readonly [NodeId, NodeId], cut: boolean): boolean {
     if (this.isCut(a, b) === cut) return false;
     const link = linkOf(a, b);
@@ -63,7 +69,7 @@ export class Network {
     return true;
   }
 
-  /** What comes next, the older first; held and lost messages never do. */
+  /** Returns the next message to arrive, the oldest in a tie. Held and lost messages are skipped. */
   next(): Travelling | null {
     let next: Travelling | null = null;
     for (const message of this.travelling) {
@@ -93,7 +99,7 @@ export class Network {
     message.heldAt = null;
   }
 
-  /** Lost messages are seen up to where their link is cut. */
+  /** Removes lost messages that have reached the midpoint of their link, where the cut is shown. */
   forgetLost(now: number): void {
     this.travelling = this.travelling.filter(
       (message) => !message.lost || message.heldAt !== null || progressOf(message, now) < MIDDLE,
@@ -107,12 +113,12 @@ export class Network {
 
 const MIDDLE = 0.5;
 
-/** How much of its way a message has behind it; 0 to 1. */
+/** Returns the fraction of its link that a message has travelled, from 0 to 1. */
 export function progressOf({ sentAt, arrivesAt, heldAt }: Travelling, now: number): number {
   return Math.min(1, ((heldAt ?? now) - sentAt) / (arrivesAt - sentAt));
 }
 
-/** The same from both ends. */
+/** Returns the key of a link, which is the same for both directions. */
 function linkOf(a: NodeId, b: NodeId): string {
   return a < b ? `${a}-${b}` : `${b}-${a}`;
 }

@@ -8,7 +8,7 @@ import { Raft } from '../../src/raft/raft.ts';
 
 export const clusterId: ClusterId = '0123456789abcdef';
 
-/** What survives a crash. */
+/** The state of a replica that survives a crash. */
 interface Disk {
   boot: number;
   hardState: HardState;
@@ -16,14 +16,14 @@ interface Disk {
 }
 
 /**
- * The production core on a disk that is done with each write at once. So a step of the core is a step of the picture;
- * what a slow or lying disk does is for scenarios to show.
+ * The production Raft core on a simulated disk that completes every write immediately, so that one step of
+ * the core is one step on the page. Slow or faulty disks are left to scenarios.
  */
 export class Replica {
   readonly id: NodeId;
   readonly #disk: Disk;
   readonly #chance: RandomSource;
-  /** null while it is down. */
+  /** Null while the replica is down. */
   #core: Raft | null = null;
 
   constructor(id: NodeId, held: Pick<Disk, 'hardState' | 'entries'>, chance: RandomSource) {
@@ -36,7 +36,7 @@ export class Replica {
     return this.#core;
   }
 
-  /** Its log, whether it runs or not. */
+  /** The replica's log, which is available even while the replica is down. */
   get entries(): readonly Entry[] {
     return this.#disk.entries;
   }
@@ -74,7 +74,7 @@ export class Replica {
     this.#core = null;
   }
 
-  /** Does all that the core wants done. @returns what that was. */
+  /** Performs the core's effects until none are left, and returns them. */
   drain(now: number, send: (envelope: Envelope) => void): Effect[] {
     const done: Effect[] = [];
     if (this.#core === null) return done;
@@ -103,8 +103,9 @@ export class Replica {
       case 'event':
         break;
       default:
-        // Logs are whole and disks sound here, no snapshot is taken and nobody reads.
-        throw new Error(`nothing here asks for ${effect.kind}`);
+        // The playground has no damaged logs, failing disks, snapshots or reads, so no other effect can
+        // occur.
+        throw new Error(`unexpected effect in the playground: ${effect.kind}`);
     }
   }
 

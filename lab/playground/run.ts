@@ -2,40 +2,43 @@ import type { Action } from './action.ts';
 import type { Step } from './step.ts';
 import { type Setup, World } from './world.ts';
 
-/** An action, and when it was done. */
+/** A user action and the point in the run at which it was performed. */
 export interface Done {
-  /** How many steps had been before it. */
+  /** The number of steps that preceded the action. */
   readonly after: number;
   readonly atMs: number;
   readonly action: Action;
 }
 
-/** A moment of a run; between two steps time passes. */
+/** A point in a run. It needs both fields, because time also passes between steps. */
 export interface Moment {
   readonly steps: number;
   readonly atMs: number;
 }
 
-/** Going back means to begin anew and to come this far, which takes too long after so many. */
+/**
+ * The limit on steps in a run. Going back replays the run from the start, which would take too long beyond
+ * this.
+ */
 export const STEPS_MAX = 30_000;
 
-/** One history of a cluster, with a past that can be gone back to. */
+/** One history of a cluster, which can be rewound and replayed. */
 export class Run {
   readonly setup: Setup;
   #done: Done[];
   #world: World;
-  /** Of the actions, those that the world has seen. */
+  /** The number of recorded actions that have been applied to the world. */
   #seen = 0;
   #furthest = 0;
 
-  /** At its beginning, with all of `done` ahead. */
+  /** Creates a run at step 0 that will replay `actions`. */
   constructor(setup: Setup, done: readonly Done[] = []) {
     this.setup = setup;
     this.#done = [...done];
     this.#world = new World(setup);
   }
 
-  /** Live, for looking at. Another object once time went back. */
+  /** The live state of the cluster, for reading only. Going back replaces it with a new object. */
   get world(): World {
     return this.#world;
   }
@@ -44,17 +47,17 @@ export class Run {
     return { steps: this.#world.steps.length, atMs: this.#world.now };
   }
 
-  /** The most steps that this run ever had. */
+  /** The highest step count that this history has reached. */
   get furthest(): number {
     return this.#furthest;
   }
 
-  /** All that was done, also what lies ahead after going back. */
+  /** All recorded actions, including those after the current step if the run was rewound. */
   get done(): readonly Done[] {
     return this.#done;
   }
 
-  /** Whether it has been further than this moment. */
+  /** Whether the history continues beyond the current step, because the run was rewound. */
   get hasFuture(): boolean {
     return this.#seen < this.#done.length || this.#world.steps.length < this.#furthest;
   }
@@ -63,26 +66,26 @@ export class Run {
     return this.#world.steps.length >= STEPS_MAX;
   }
 
-  /** When the next step is due; null: never, or the run is full. */
+  /** The time of the next step, or null if there is none or the step limit has been reached. */
   get nextAt(): number | null {
     if (this.isFull) return null;
     return this.#waiting?.atMs ?? this.#world.nextAt;
   }
 
-  /** The action to be done before anything else happens. */
+  /** The recorded action that must be applied before any other event, if there is one. */
   get #waiting(): Done | null {
     const next = this.#done[this.#seen];
     return next !== undefined && next.after <= this.#world.steps.length ? next : null;
   }
 
-  /** The next thing that happens, by itself or because it was done here before; null: nothing does. */
+  /** Runs the next step, which is a scheduled event or a recorded action. Returns null if there is none. */
   step(): Step | null {
     let step: Step | null = null;
     while (step === null && this.nextAt !== null) step = this.#next();
     return step;
   }
 
-  /** Everything that is due until then happens. */
+  /** Runs all steps that are due up to `atMs`, and advances the clock to that time. */
   passTo(atMs: number): void {
     while ((this.nextAt ?? Number.POSITIVE_INFINITY) <= atMs) this.#next();
     if (atMs > this.#world.now && !this.isFull) this.#world.passTo(atMs);
@@ -102,8 +105,9 @@ export class Run {
   }
 
   /**
-   * Done now, which ends what was done later: from here on it is another history.
-   * @returns what had been done, where the history had been further.
+   * Performs an action now. Any recorded later actions are discarded, so this starts a new history.
+   *
+   * @returns the actions of the previous history if it continued beyond this step, and otherwise null.
    */
   act(action: Action): readonly Done[] | null {
     if (this.isFull) return null;
@@ -115,7 +119,7 @@ export class Run {
     return left;
   }
 
-  /** Forward or back, to the moment of that step. */
+  /** Moves forward or back to the given step. */
   goTo(steps: number): void {
     if (steps < this.#world.steps.length) {
       this.#world = new World(this.setup);

@@ -8,13 +8,13 @@ import type { RaftState } from '../../src/raft/state.ts';
 import type { Timers } from '../../src/raft/timers.ts';
 import type { Action } from './action.ts';
 
-/** One thing that happened, and what the core of the replica that it happened to made of it. */
+/** One event in a run, with the effects that the affected replica's core produced. */
 export interface Step {
   readonly atMs: number;
-  /** null where it concerns no replica: a link, a message. */
+  /** The affected replica, or null for an action on a link or a message. */
   readonly replica: NodeId | null;
   readonly cause: Cause;
-  /** As it stood; null where that replica was down, or is none. */
+  /** The replica's state before the step. Null if no replica is affected or it was down. */
   readonly before: Before | null;
   readonly effects: readonly Effect[];
 }
@@ -22,19 +22,22 @@ export interface Step {
 export type Cause =
   | { readonly kind: 'message'; readonly envelope: Envelope }
   | { readonly kind: 'timer'; readonly timers: readonly (keyof Timers)[] }
-  /** `refused`: why nothing came of it. */
+  /** A user action. `refused` is the reason if the action had no effect. */
   | { readonly kind: 'action'; readonly action: Action; readonly refused: string | null };
 
-/** What a replica decides by whom it votes for, and what it is asked for. */
+/** The part of a replica's state that determines how it responds to a vote request. */
 export interface Before {
   readonly role: Role;
   readonly term: Term;
   readonly votedFor: NodeId | null;
   readonly lastIndex: Index;
   readonly lastTerm: Term;
-  /** A leader was heard so lately that nobody else gets a vote. */
+  /** Whether the replica is the leader, or had contact with one so recently that it refuses to vote. */
   readonly hearsLeader: boolean;
-  /** It started so lately that it may have promised somebody something. */
+  /**
+   * Whether the replica started so recently that it refuses to vote, because a leader's lease from before the
+   * restart may still be valid.
+   */
   readonly isSilent: boolean;
 }
 

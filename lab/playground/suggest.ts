@@ -2,13 +2,13 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Action } from './action.ts';
 import type { Run } from './run.ts';
 
-/** What to try next, in a sentence or two, and what does it. */
+/** A hint about what to try next, with an optional button that does it. */
 export interface Suggestion {
   readonly text: string;
   readonly does: { readonly label: string; readonly action: Action } | null;
 }
 
-/** Leads through the first minutes: an election, a commitment, a crash, a partition, and going back. */
+/** Returns the next hint of the guided tour: an election, a commit, a crash, a partition, and rewinding. */
 export function suggest({ world, done }: Run): Suggestion {
   const { leader, replicas, network } = world;
   const did = (kind: Action['kind']): boolean =>
@@ -20,32 +20,32 @@ export function suggest({ world, done }: Run): Suggestion {
 
   if (leader === null) {
     const text =
-      'Nobody leads. The ring around each of them runs out: whose does first asks the others for votes.';
+      'There is no leader yet. The ring around each replica is its election timer; the first to run out asks the others for votes.';
     return { text, does: null };
   }
   const { id } = leader;
   if (!did('propose')) {
-    const text = `${id} leads. Give it a value, and watch a majority store it: then it is committed.`;
-    return { text, does: { label: 'Give it a value', action: { kind: 'propose', to: id } } };
+    const text = `${id} is the leader. Propose a value, and watch it commit once a majority has stored it.`;
+    return { text, does: { label: 'Propose a value', action: { kind: 'propose', to: id } } };
   }
   if (!did('crash')) {
-    const text = `Crash ${id}, the leader: the others notice, and elect another.`;
+    const text = `Crash ${id}, the leader. The others will time out and elect a new one.`;
     return { text, does: { label: `Crash ${id}`, action: { kind: 'crash', id } } };
   }
   if (down !== undefined) {
-    const text = `${id} leads now. Start ${down} again: it follows, and gets what it has missed.`;
-    return { text, does: { label: `Start ${down}`, action: { kind: 'restart', id: down } } };
+    const text = `${id} is the leader now. Restart ${down}: it becomes a follower and catches up.`;
+    return { text, does: { label: `Restart ${down}`, action: { kind: 'restart', id: down } } };
   }
   if (!did('cut-off')) {
-    const text = `Cut ${id} off and give it a value: it stores it, but can never commit it.`;
-    return { text, does: { label: `Cut ${id} off`, action: { kind: 'cut-off', id } } };
+    const text = `Isolate ${id} and propose a value to it. It stores the value, but cannot commit it.`;
+    return { text, does: { label: `Isolate ${id}`, action: { kind: 'cut-off', id } } };
   }
   if (alone !== undefined) {
-    const text = `${alone} is alone. Give it and the others values, then join it again: one log gives way.`;
-    return { text, does: { label: `Join ${alone} again`, action: { kind: 'reconnect', id: alone } } };
+    const text = `${alone} is isolated. Propose values to it and to the others, then reconnect it: its conflicting entries are overwritten.`;
+    return { text, does: { label: `Reconnect ${alone}`, action: { kind: 'reconnect', id: alone } } };
   }
   return {
-    text: 'Go back to any moment and do something else there: from then on it is another history.',
+    text: 'Go back to any step and do something different to start a new history from there.',
     does: null,
   };
 }

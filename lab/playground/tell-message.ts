@@ -3,15 +3,18 @@ import type { Envelope, Message, RequestPreVote, RequestVote } from '../../src/r
 import type { Before, Step } from './step.ts';
 import { detail, routine, type Told } from './told.ts';
 
-/** A message that changed no role and committed nothing. */
+/** Explains a received message that did not change a role or commit an entry. */
 export function tellMessage({ from, message }: Envelope, step: Step): Told {
   const me = step.replica ?? '';
   const answer = answerTo(from.id, step);
   switch (message.kind) {
     case 'RequestPreVote':
       return answer?.kind === 'PreVoteResponse' && answer.granted
-        ? detail(`${me} would vote for ${from.id}`, `It hears no leader either, and ${holdsEnough(from.id)}`)
-        : detail(`${me} would not vote for ${from.id}`, whyNot(me, from.id, message, step.before));
+        ? detail(
+            `${me} grants a pre-vote to ${from.id}`,
+            `It has no contact with a leader either, and ${holdsEnough(from.id)}`,
+          )
+        : detail(`${me} refuses a pre-vote to ${from.id}`, whyNot(me, from.id, message, step.before));
     case 'RequestVote':
       return answer?.kind === 'VoteResponse' && answer.granted
         ? detail(
@@ -22,8 +25,8 @@ export function tellMessage({ from, message }: Envelope, step: Step): Told {
     case 'PreVoteResponse':
     case 'VoteResponse':
       return detail(
-        `${me} hears ${message.granted ? 'a yes' : 'a no'} from ${from.id}`,
-        'It needs a majority (paper 5.2)',
+        `${me} receives ${message.granted ? 'a yes' : 'a no'} from ${from.id}`,
+        'A candidate needs votes from a majority (paper 5.2)',
       );
     case 'AppendEntries': {
       const last = message.entries.at(-1);
@@ -31,37 +34,43 @@ export function tellMessage({ from, message }: Envelope, step: Step): Told {
         return answer.term > message.term
           ? detail(
               `${me} refuses entries of term ${message.term}`,
-              `It is in term ${answer.term} (paper 5.1)`,
+              `It is already in term ${answer.term} (paper 5.1)`,
             )
           : detail(
-              `${me} lacks what comes before these entries`,
-              `${from.id} goes back in its log until both agree (paper 5.3)`,
+              `${me} refuses the entries because its log lacks the preceding entry`,
+              `${from.id} goes back in its log until the two logs match (paper 5.3)`,
             );
       }
       return last === undefined
-        ? routine(`${me} finds its log equal to that of ${from.id}`)
-        : detail(`${me} stores entry ${last.index}`, "Its log equals the leader's up to there (paper 5.3)");
+        ? routine(`${me} confirms that its log matches that of ${from.id}`)
+        : detail(
+            `${me} stores entry ${last.index}`,
+            "Its log matches the leader's up to that entry (paper 5.3)",
+          );
     }
     case 'AppendEntriesResponse':
       if (!message.accepted) {
-        const rule = 'Then it sends what follows (paper 5.3)';
-        return detail(`${me} goes back to where the log of ${from.id} agrees`, rule);
+        const rule = 'The leader then sends the entries after that point (paper 5.3)';
+        return detail(`${me} goes back to find where the log of ${from.id} matches its own`, rule);
       }
       return message.matchIndex < message.verifiedIndex
         ? routine(
-            `${me} hears that ${from.id} is storing entry ${message.verifiedIndex}`,
-            'It counts once it is durable',
+            `${me} learns that ${from.id} is still writing entry ${message.verifiedIndex}`,
+            'An entry counts towards the majority only once it is durable',
           )
-        : detail(`${me} hears that ${from.id} holds entry ${message.matchIndex}`);
+        : detail(`${me} learns that ${from.id} has stored entry ${message.matchIndex}`);
     case 'Heartbeat':
-      return routine(`${me} hears that ${from.id} leads`, 'It goes on waiting (paper 5.2)');
+      return routine(
+        `${me} receives a heartbeat from ${from.id}`,
+        'A heartbeat resets the election timer (paper 5.2)',
+      );
     case 'HeartbeatResponse':
       return routine(
-        `${me} hears that ${from.id} follows`,
-        'A leader that no majority answers steps down (dissertation 6.2)',
+        `${me} receives a heartbeat response from ${from.id}`,
+        'A leader steps down if a majority stops responding (dissertation 6.2)',
       );
     default:
-      return detail(`${me} hears ${message.kind} from ${from.id}`);
+      return detail(`${me} receives ${message.kind} from ${from.id}`);
   }
 }
 
@@ -73,10 +82,10 @@ function answerTo(asker: NodeId, { effects }: Step): Message | undefined {
 }
 
 function holdsEnough(candidate: NodeId): string {
-  return `the log of ${candidate} is no older than its own (paper 5.4.1)`;
+  return `the log of ${candidate} is at least as up to date as its own (paper 5.4.1)`;
 }
 
-/** In the order in which the core decides it. */
+/** Explains why a vote was refused. The conditions are checked in the same order as in the core. */
 function whyNot(
   me: NodeId,
   candidate: NodeId,
@@ -85,13 +94,14 @@ function whyNot(
 ): string | null {
   if (stood === null) return null;
   if (asked.term < stood.term || (asked.kind === 'RequestPreVote' && asked.term === stood.term)) {
-    return `It is in term ${stood.term} already (paper 5.1)`;
+    return `It is already in term ${stood.term} (paper 5.1)`;
   }
   if (stood.isSilent)
-    return 'It has just started, and may have promised a leader to vote for nobody else (dissertation 6.4.1)';
-  if (stood.hearsLeader) return 'It heard a leader a moment ago (dissertation 4.2.3)';
+    return "It has just started, and a leader's lease may still depend on it not voting (dissertation 6.4.1)";
+  if (stood.hearsLeader)
+    return 'It had contact with a leader within the election timeout (dissertation 4.2.3)';
   const hasVoted = asked.term === stood.term && stood.votedFor !== null && stood.votedFor !== candidate;
   if (hasVoted)
     return `It has voted for ${stood.votedFor === me ? 'itself' : stood.votedFor} in this term (paper 5.2)`;
-  return `Its own log holds more than that of ${candidate} (paper 5.4.1)`;
+  return `Its own log is more up to date than that of ${candidate} (paper 5.4.1)`;
 }

@@ -6,7 +6,10 @@ import { tellAction } from './tell-action.ts';
 import { tellMessage } from './tell-message.ts';
 import { detail, news, routine, type Told, upper } from './told.ts';
 
-/** What happened, for a reader who learns Raft: the most that changed, or else what was heard. */
+/**
+ * Explains a step to a reader who is learning Raft. Describes the most important change that the step caused,
+ * or else the message or timer that triggered it.
+ */
 export function tell(step: Step): Told {
   const { cause, replica, effects } = step;
   if (cause.kind === 'action') return tellAction(cause.action, cause.refused);
@@ -15,11 +18,14 @@ export function tell(step: Step): Told {
   if (change !== null) return change;
   if (cause.kind === 'message') return tellMessage(cause.envelope, step);
   return cause.timers.includes('heartbeat')
-    ? routine(`${replica} sends heartbeats`, 'So nobody else campaigns (paper 5.2)')
-    : detail(`${replica} has waited long enough: ${cause.timers.join(', ')}`);
+    ? routine(
+        `${replica} sends heartbeats`,
+        'Heartbeats keep the followers from starting an election (paper 5.2)',
+      )
+    : detail(`A timer expires on ${replica}: ${cause.timers.join(', ')}`);
 }
 
-/** The same in the core's own words: what came in, and everything that it did. */
+/** Returns the core's trace of a step: its input, and one line for each effect. */
 export function wordsOf({ cause, effects }: Step): { readonly heard: string; readonly did: string[] } {
   const did = effects.map(describeEffect);
   switch (cause.kind) {
@@ -28,7 +34,7 @@ export function wordsOf({ cause, effects }: Step): { readonly heard: string; rea
     case 'timer':
       return { heard: `timer: ${cause.timers.join(', ')}`, did };
     case 'action':
-      return { heard: `by hand: ${cause.action.kind}`, did };
+      return { heard: `user action: ${cause.action.kind}`, did };
   }
 }
 
@@ -39,46 +45,47 @@ function tellChange(id: NodeId, events: readonly RaftEvent[], led: boolean): Tol
   if (role !== undefined) return tellRole(id, role);
   const ended = find('membership-ended');
   if (ended !== undefined)
-    return news(
-      `The change of the membership is ${ended.outcome}`,
-      `${upper(ended.reason)} (dissertation 4.3)`,
-    );
+    return news(`The membership change is ${ended.outcome}`, `${upper(ended.reason)} (dissertation 4.3)`);
   const changing = find('membership-progress');
   if (changing !== undefined) return tellProgress(id, changing.progress.phase);
   const cut = find('log-truncated');
   if (cut !== undefined) {
-    const rule = 'Its leader has others there, so these were never committed (paper 5.3)';
-    return news(`${id} gives up its entries from ${cut.from} on`, rule);
+    const rule =
+      'The leader has different entries at those indexes, so these were never committed (paper 5.3)';
+    return news(`${id} truncates its log from entry ${cut.from}`, rule);
   }
   if (find('removed') !== undefined)
-    return news(`${id} is no member any more`, 'That is committed (paper 6)');
+    return news(`${id} is no longer a member`, 'Its removal is committed (paper 6)');
   const committed = find('commit-advanced');
   if (committed === undefined) return null;
   return led
     ? news(
         `Entry ${committed.commitIndex} is committed`,
-        `A majority holds it, and it is of the term that ${id} leads: it is never lost (paper 5.3, 5.4.2)`,
+        `A majority has stored it, and it is from the current term of ${id}, so it can never be lost (paper 5.3, 5.4.2)`,
       )
     : detail(
         `${id} learns that entry ${committed.commitIndex} is committed`,
-        'Its leader says so (paper 5.3)',
+        'The leader sends its commit index to the followers (paper 5.3)',
       );
 }
 
-/** `reason` is the core's own. */
+/** Explains a change of role. `reason` is the text from the core's event. */
 function tellRole(id: NodeId, { role, term, reason }: Extract<RaftEvent, { kind: 'role-changed' }>): Told {
   switch (role) {
     case 'leader':
-      return news(`${id} leads term ${term}`, `${upper(reason)}; each has one vote in a term (paper 5.2)`);
+      return news(
+        `${id} becomes the leader of term ${term}`,
+        `${upper(reason)}; each replica has one vote per term (paper 5.2)`,
+      );
     case 'candidate':
-      return news(`${id} begins term ${term} and asks for votes`, `${upper(reason)} (paper 5.2)`);
+      return news(`${id} starts term ${term} and requests votes`, `${upper(reason)} (paper 5.2)`);
     case 'pre-candidate':
       return news(
-        `${id} asks whether it could win an election`,
-        `${upper(reason)}; a new term begins only if a majority says yes (dissertation 9.6)`,
+        `${id} starts a pre-vote to check whether it could win an election`,
+        `${upper(reason)}; a new term starts only if a majority agrees (dissertation 9.6)`,
       );
     case 'follower':
-      return news(`${id} follows in term ${term}`, `${upper(reason)} (paper 5.1, 5.2)`);
+      return news(`${id} is a follower in term ${term}`, `${upper(reason)} (paper 5.1, 5.2)`);
   }
 }
 
@@ -86,17 +93,20 @@ function tellProgress(id: NodeId, phase: 'catching-up' | 'joint' | 'leaving-join
   switch (phase) {
     case 'catching-up':
       return news(
-        `${id} lets the new replica copy the log`,
-        'Until then it has no vote (dissertation 4.2.1)',
+        `${id} sends its log to the new replica`,
+        'The new replica has no vote until it has caught up (dissertation 4.2.1)',
       );
     case 'joint':
       return news(
         `${id} appends a joint configuration`,
-        'From now on a majority of the old members and one of the new have to agree (paper 6)',
+        'Every decision now needs a majority of both the old and the new members (paper 6)',
       );
     case 'leaving-joint':
-      return news(`${id} appends the new configuration`, 'The joint one is committed (paper 6)');
+      return news(`${id} appends the new configuration`, 'The joint configuration is committed (paper 6)');
     case 'aborting':
-      return news(`${id} goes back to the old configuration`, 'The change got no further (dissertation 4.3)');
+      return news(
+        `${id} reverts to the old configuration`,
+        'The change stopped making progress (dissertation 4.3)',
+      );
   }
 }

@@ -1,9 +1,12 @@
 export interface Told {
-  /** A sentence without its end. */
+  /** One sentence that says what happened, without the final full stop. */
   readonly what: string;
-  /** Which rule made it so, and where that is written; null where it needs none. */
+  /** The Raft rule that applied, with its reference. Null if the step needs no explanation. */
   readonly rule: string | null;
-  /** `news` changes who leads, what is committed or who belongs to the cluster; `routine` comes again all the time. */
+  /**
+   * `news` is a change of role, commitment or membership, or a user action. `routine` is a recurring step
+   * such as a heartbeat. All other steps are `detail`.
+   */
   readonly weight: 'news' | 'detail' | 'routine';
 }
 
@@ -15,7 +18,7 @@ export const routine = (what: string, rule: string | null = null): Told => ({
   weight: 'routine',
 });
 
-/** A reason of the core's, as the beginning of a sentence. */
+/** Capitalizes the first letter, so that a reason from the core can start a sentence. */
 export function upper(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -11,15 +11,16 @@ import { before, type Cause, type Step } from './step.ts';
 
 export interface Setup {
   readonly seed: number;
-  /** Of the cluster at first; 3 to 7. */
+  /** The initial cluster size, from 3 to 7. */
   readonly replicas: number;
 }
 
 export const REPLICAS_MAX = 7;
 
 /**
- * Production cores, joined by links that anybody can cut. Time is whole milliseconds, and passes only when asked to: the same
- * setup and the same actions at the same moments give the same run.
+ * A cluster of production Raft cores, connected by links that the user can cut. Time is in integer
+ * milliseconds and advances only on request, so the same setup and the same actions at the same times give
+ * the same run.
  */
 export class World {
   readonly replicas: Replica[];
@@ -46,7 +47,7 @@ export class World {
     return this.#now;
   }
 
-  /** When something happens by itself next; null: never. */
+  /** The time of the next scheduled event, or null if there is none. */
   get nextAt(): number | null {
     const due = [this.network.next()?.arrivesAt, ...this.replicas.map(({ core }) => core?.deadline)];
     const next = Math.min(...due.map((moment) => moment ?? Number.POSITIVE_INFINITY));
@@ -57,7 +58,7 @@ export class World {
     return this.replicas.find((replica) => replica.id === id);
   }
 
-  /** Who leads, as far as the others can know: the leader of the latest term. */
+  /** The leader with the highest term, or null if there is no leader. */
   get leader(): Replica | null {
     const leaders = this.replicas.filter(({ core }) => core?.state.role === 'leader');
     const termOf = ({ core }: Replica): number => core?.state.hardState.term ?? 0;
@@ -67,7 +68,10 @@ export class World {
     );
   }
 
-  /** Time passes; nothing that concerns a running replica may be due before. */
+  /**
+   * Advances the clock, and discards messages that reach crashed replicas. No event for a running replica may
+   * be due before `atMs`.
+   */
   passTo(moment: number): void {
     this.#now = moment;
     this.network.forgetLost(moment);
@@ -79,7 +83,10 @@ export class World {
     }
   }
 
-  /** Does what is due next. @returns null where nobody was there to notice, or nothing comes any more. */
+  /**
+   * Runs the next scheduled event. Returns null if there is none, or if it was a message to a replica that is
+   * down.
+   */
   step(): Step | null {
     const moment = this.nextAt;
     if (moment === null) return null;
@@ -123,7 +130,7 @@ export class World {
     return core === null ? null : before(core.state, this.#now);
   }
 
-  /** Whose core answers it. */
+  /** Returns the replica whose core handles `action`, or null if the action affects only the network. */
   #asked(action: Action): NodeId | null {
     switch (action.kind) {
       case 'propose':
@@ -140,11 +147,11 @@ export class World {
     }
   }
 
-  /** @returns why nothing came of it. */
+  /** Performs an action. Returns the reason if it was refused, and otherwise null. */
   #do(action: Action, effects: Effect[]): string | null {
     const now = this.#now;
     const missing = named(action).find((id) => this.replica(id) === undefined);
-    if (missing !== undefined && action.kind !== 'add') return `there is no ${missing}`;
+    if (missing !== undefined && action.kind !== 'add') return `${missing} does not exist`;
     switch (action.kind) {
       case 'propose':
         return this.#propose(action.to, effects);
@@ -154,15 +161,15 @@ export class World {
         return null;
       case 'restart': {
         const replica = this.replica(action.id);
-        if (replica === undefined || replica.core !== null) return `${action.id} runs`;
+        if (replica === undefined || replica.core !== null) return `${action.id} is already running`;
         effects.push(...this.#start(replica));
         return null;
       }
       case 'cut':
       case 'mend': {
-        if (action.between[0] === action.between[1]) return 'it takes two';
+        if (action.between[0] === action.between[1]) return 'a link needs two different replicas';
         const changed = this.network.setCut(now, action.between, action.kind === 'cut');
-        return changed ? null : 'the link is so already';
+        return changed ? null : 'the link is already in that state';
       }
       case 'cut-off':
       case 'reconnect': {
@@ -170,13 +177,13 @@ export class World {
         const changed = others.filter(({ id }) =>
           this.network.setCut(now, [action.id, id], action.kind === 'cut-off'),
         );
-        return changed.length > 0 ? null : 'its links are so already';
+        return changed.length > 0 ? null : 'the links of the replica are already in that state';
       }
       case 'drop':
       case 'hold':
       case 'release': {
         const message = this.network.find(action.message);
-        if (message === undefined) return 'the message has arrived';
+        if (message === undefined) return 'the message is no longer in flight';
         if (action.kind === 'drop') this.network.take(message);
         else this.network[action.kind](now, message);
         return null;
@@ -201,12 +208,15 @@ export class World {
     const payload = new TextEncoder().encode(letter);
     const result = this.#ask(to, effects, (core) => core.propose(this.#now, [{ kind: 'command', payload }]));
     if (result === null) return `${to} is down`;
-    if (!result.accepted) return result.reason === 'not-leader' ? `${to} does not lead` : result.reason;
+    if (!result.accepted) return result.reason === 'not-leader' ? `${to} is not the leader` : result.reason;
     this.#proposed += 1;
     return null;
   }
 
-  /** A machine that has never run starts with an empty disk, and learns of the cluster by what its leader sends. */
+  /**
+   * Asks the leader to add a member. A new replica starts with an empty disk, and learns the configuration
+   * from the leader's log.
+   */
   #add(id: NodeId, effects: Effect[]): string | null {
     const refused = this.#askLeader(effects, (core) => {
       const result = core.proposeMembership(this.#now, { add: [identityOf(id)] }, null);
@@ -222,7 +232,7 @@ export class World {
 
   #askLeader(effects: Effect[], input: (core: Raft) => string | null): string | null {
     const { leader } = this;
-    if (leader === null) return 'nobody leads';
+    if (leader === null) return 'there is no leader';
     return this.#ask(leader.id, effects, input);
   }
 
@@ -231,7 +241,10 @@ export class World {
     return replica.drain(this.#now, (envelope) => this.network.send(this.#now, envelope));
   }
 
-  /** @returns null as well where the replica is down. */
+  /**
+   * Passes an input to a replica's core and performs the resulting effects. Returns the input's result, or
+   * null if the replica is down.
+   */
   #ask<Answer>(id: NodeId, effects: Effect[], input: (core: Raft) => Answer): Answer | null {
     const replica = this.replica(id);
     if (replica?.core == null) return null;

@@ -3,18 +3,29 @@ import { families, pick } from '../fuzz/families.ts';
 import type { SimulatedRandom } from '../world/simulated/random.ts';
 
 const REPLICAS = 3;
-/** From one fault to the next: it lasts for half of that at most, and the cluster has the rest to come back. */
+/**
+ * The interval between faults. A fault lasts for at most half of it, and the cluster recovers in the rest.
+ */
 const EVERY_MS = 4_500;
-/** While one server comes back from nothing, no other is lost. */
+/**
+ * The minimum interval between faults that lose a server, so that one has fully recovered before the next is
+ * lost.
+ */
 const LOSS_EVERY_MS = 40_000;
 
-/** The judges remember each, with about 3 kB, and all of them have to fit into the memory of one process. */
+/**
+ * The limit on client operations. The checkers keep about 3 kB for each, and all must fit in the memory of
+ * one process.
+ */
 const OPERATIONS_MAX = 500_000;
 
 const fit = families.filter(({ replicasMin }) => replicasMin <= REPLICAS);
 const kinds = [...new Set(fit.map(({ name }) => name))];
 
-/** All kinds of faults one after the other, for as long as is asked, on a cluster that is to bear them all. */
+/**
+ * Generates a soak test scenario: random faults of all kinds, one at a time, for `seconds` seconds. A correct
+ * cluster tolerates all of them.
+ */
 export function soakDocument(random: SimulatedRandom, seconds: number): ScenarioDocument {
   const timeline: StepDocument[] = [];
   let lastLossAt = 0;
@@ -24,7 +35,7 @@ export function soakDocument(random: SimulatedRandom, seconds: number): Scenario
     timeline.push(step);
     if (!losesServer(step.fault)) continue;
     lastLossAt = at;
-    // It needs the time of two.
+    // Recovering a lost server takes two intervals.
     at += EVERY_MS;
   }
   const cutPower = (on: string, beforeEndMs: number): StepDocument => ({
@@ -33,9 +44,10 @@ export function soakDocument(random: SimulatedRandom, seconds: number): Scenario
     fault: { crash: { on, power: true } },
   });
   timeline.push(
-    // What was acknowledged in all that time is on the disks, or it never was.
+    // A power loss on all servers checks that every acknowledged write is on disk.
     cutPower('all', 6_000),
-    // Whoever talked to this one is not told that it is gone, and has to find it again.
+    // A power loss on one follower leaves its peers with half-open connections, which they must detect and
+    // replace.
     cutPower('one follower', 1_500),
   );
   return {
@@ -59,7 +71,7 @@ export function soakDocument(random: SimulatedRandom, seconds: number): Scenario
     timeline,
     expect: {
       'recovery-within': '30s',
-      // Where nobody asks for a change nothing may be said of it.
+      // `membership-within` is allowed only in a scenario that changes the membership.
       ...(timeline.some(({ fault }) => 'membership' in fault) ? { 'membership-within': '60s' } : {}),
     },
   };
@@ -79,7 +91,10 @@ function drawStep(random: SimulatedRandom, at: number, mayLose: boolean): StepDo
   }
 }
 
-/** Its disk is emptied or rots, or it comes back at an address that nobody knows. */
+/**
+ * Whether a fault loses a server: its disk is wiped or corrupted, or it restarts at an address that its peers
+ * do not know.
+ */
 function losesServer(fault: Settings): boolean {
   const has = (settings: unknown, name: string): boolean =>
     typeof settings === 'object' && settings !== null && name in settings;

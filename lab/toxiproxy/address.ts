@@ -1,12 +1,16 @@
 import { isIPv6, type Server } from 'node:net';
 
 export interface Address {
-  /** Empty: every interface. */
+  /** An empty host means all interfaces. */
   readonly host: string;
   readonly port: number;
 }
 
-/** `host:port`, `:port` or `[::1]:port`. @throws Error in the words of the original. */
+/**
+ * Parses `host:port`, `:port` or `[::1]:port`.
+ *
+ * @throws Error with the same message as the real Toxiproxy.
+ */
 export function parseAddress(text: string): Address {
   const refuse = (why: string): never => {
     throw new Error(`address ${text}: ${why}`);
@@ -24,10 +28,10 @@ export function formatAddress({ host, port }: Address): string {
   return isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Where it listens now. */
+/** Returns the address that `server` is bound to. */
 export function addressOf(server: Server): Address {
   const bound = server.address();
-  if (bound === null || typeof bound === 'string') throw new Error('it does not listen');
+  if (bound === null || typeof bound === 'string') throw new Error('the server is not listening');
   return { host: bound.address, port: bound.port };
 }
 
@@ -37,7 +41,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: 'bind: cannot assign requested address',
 };
 
-/** Why nobody can listen there, in the words of the original. */
+/** Converts an error from `listen()` into one with the same message as the real Toxiproxy. */
 export function listenFailure(address: Address, error: NodeJS.ErrnoException): Error {
   const reason = REASONS[error.code ?? ''];
   if (reason !== undefined) return new Error(`listen tcp ${formatAddress(address)}: ${reason}`);

@@ -5,7 +5,7 @@ import type { TcpProxy, ToldToxic } from './proxy.ts';
 import { Refusal } from './refusal.ts';
 import type { Registry } from './registry.ts';
 
-/** Of the original whose API this is. */
+/** The version of the real Toxiproxy whose API this server implements. */
 const VERSION = '2.12.0';
 
 interface Answer {
@@ -31,7 +31,9 @@ const toldToxic = ({ attributes, name, type, stream, toxicity }: ToldToxic): obj
   toxicity,
 });
 
-/** The logger is no secret: it stands there in the original as well. */
+/**
+ * Returns the JSON form of a proxy. The empty `Logger` field is there because the real Toxiproxy returns it.
+ */
 const toldProxy = ({ name, settings, toxics }: TcpProxy): object => ({
   name,
   listen: settings.listen,
@@ -46,7 +48,7 @@ const changeProxy: Handler = async (registry, [name = ''], body) =>
 const changeToxic: Handler = async (registry, [proxy = '', toxic = ''], body) =>
   json(toldToxic(await registry.changeToxic(proxy, toxic, body())));
 
-/** By path, with `*` for a name, and by method. */
+/** The handlers by path and HTTP method. In a path, `*` matches a proxy or toxic name. */
 const routes: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
   version: {
     GET: async () => ({
@@ -57,7 +59,7 @@ const routes: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
   },
   proxies: {
     GET: async (registry) => {
-      // Written out: an object would put names that are numbers first.
+      // Build the JSON by hand, because an object would move numeric names to the front.
       const fields = registry.all.map((one) => `${encode(one.name)}:${encode(toldProxy(one))}`);
       return { status: 200, type: 'application/json', body: `{${fields.join()}}` };
     },
@@ -106,7 +108,7 @@ async function populate(...[registry, , body]: Parameters<Handler>): Promise<Ans
   }
 }
 
-/** Answers one request of Toxiproxy's HTTP API, whose body has come. */
+/** Responds to one request to Toxiproxy's HTTP API. `text` is the complete request body. */
 export async function handle(
   registry: Registry,
   { request, text }: { readonly request: IncomingMessage; readonly text: string },
@@ -140,7 +142,7 @@ export async function handle(
   }
 }
 
-/** null: no text was ever written so. */
+/** Returns the decoded proxy and toxic names in a path, or null if their percent-encoding is invalid. */
 function namesIn(parts: readonly string[]): string[] | null {
   try {
     return parts.filter((_, at) => at % 2 === 1).map(decodeURIComponent);
@@ -162,7 +164,7 @@ async function answerOf(answer: () => Promise<Answer>): Promise<Answer> {
   }
 }
 
-/** @throws whatever is no fault of the request. */
+/** Converts an error caused by the request into a Refusal, and rethrows any other error. */
 function refusalIn(error: unknown): Refusal {
   if (error instanceof BadBody) return new Refusal(400, `bad request body: ${error.message}`);
   if (error instanceof Refusal) return error;

@@ -1,20 +1,26 @@
-/** Bytes on their way, and when they came or were let go last: delays count from there, so that they do not add up. */
+/**
+ * A piece of a stream, with the time at which it arrived or was last released. Delays are measured from that
+ * time, so that the delays of consecutive chunks do not accumulate.
+ */
 export interface Chunk {
   readonly bytes: Buffer;
   readonly atMs: number;
 }
 
-/** Between two who handle a stream one after the other. */
+/** A queue of chunks between two consecutive stages of a link. */
 export class Channel {
-  /** The next one has something to look at. */
+  /** Called when a chunk is added or the channel is closed. */
   onNews: () => void = () => {};
-  /** There is room again. */
+  /** Called when a chunk is removed, so that a waiting writer can continue. */
   onRoom: () => void = () => {};
   #chunks: Chunk[] = [];
   #capacity: number;
   #isClosed = false;
 
-  /** @param capacity - in chunks; it is never refused more, but whoever puts it there has to wait. */
+  /**
+   * @param capacity - The number of chunks at which `isFull` becomes true. `put` still accepts more, so the
+   *   writer must check and wait.
+   */
   constructor(capacity: number) {
     this.#capacity = capacity;
   }
@@ -29,13 +35,13 @@ export class Channel {
     this.onNews();
   }
 
-  /** What is under way still arrives. */
+  /** Closes the channel. Queued chunks can still be taken. */
   close(): void {
     this.#isClosed = true;
     this.onNews();
   }
 
-  /** null: nothing yet. */
+  /** Returns the next chunk, `closed` after the last one, or null if nothing is available yet. */
   take(): Chunk | 'closed' | null {
     const chunk = this.#chunks.shift();
     if (chunk === undefined) return this.#isClosed ? 'closed' : null;
@@ -43,7 +49,10 @@ export class Channel {
     return chunk;
   }
 
-  /** Nobody reads here any more: all that is here, and the end if it came, goes on at once. */
+  /**
+   * Moves all queued chunks to `next`, and closes `next` if this channel is closed. Used when the stage that
+   * reads this channel is removed.
+   */
   emptyInto(next: Channel): void {
     this.#capacity = Number.POSITIVE_INFINITY;
     for (const chunk of this.#chunks.splice(0)) next.put(chunk);

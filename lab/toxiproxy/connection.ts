@@ -9,11 +9,17 @@ export interface NamedToxic extends Toxic {
   readonly direction: Direction;
 }
 
-/** A client and the server that it is connected with. When one of them goes, so does the other, once the toxics let it. */
+/**
+ * A proxied connection between a client and the upstream server. When one side closes, the other is closed
+ * too, as soon as the toxics allow.
+ */
 export class Connection {
   readonly #sockets: readonly [Socket, Socket];
   readonly #links: Readonly<Record<Direction, Link>>;
-  /** Of a connection that began beside a toxic that resets: it ends by no other way. */
+  /**
+   * Whether a `reset_peer` toxic existed when the connection opened. Such a connection always ends with a TCP
+   * reset.
+   */
   readonly #resets: boolean;
 
   constructor(client: Socket, server: Socket, toxics: readonly NamedToxic[], random: () => number) {
@@ -48,12 +54,12 @@ export class Connection {
     return this.#sockets.every((socket) => socket.closed);
   }
 
-  /** Whatever its toxics hold back. */
+  /** Closes both sockets, discarding any data that the toxics are holding back. */
   close(): void {
     for (const socket of this.#sockets) this.#close(socket);
   }
 
-  /** What was written before still arrives, unless it resets. */
+  /** Closes a socket. Data already written is still delivered, unless the connection ends with a reset. */
   #close(socket: Socket): void {
     if (this.#resets) socket.resetAndDestroy();
     else socket.destroySoon();

@@ -1,16 +1,25 @@
-/** Node's timers hold no more: one of a month would be over at once. */
+/** The longest delay that Node's timers support. A longer one, such as a month, would fire immediately. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
-/** Where that is too long for a timer, it comes early. Keeps no process alive whose sockets are closed. */
+/**
+ * Sets a timer that does not keep the process alive. A delay above `TIMER_MAX_MS` is clamped, so the callback
+ * may run early.
+ */
 export function callLater(callback: () => void, ms: number): NodeJS.Timeout {
   return setTimeout(callback, Math.min(Math.max(0, ms), TIMER_MAX_MS)).unref();
 }
 
-/** One waits, others wake it. Nothing is lost in between: who waits looks first, in the same turn. */
+/**
+ * Lets one task wait until another wakes it. A wake-up without a waiter is ignored, so the waiter must check
+ * its condition in the same event-loop turn before it waits.
+ */
 export class Gate {
   #open: (() => void) | null = null;
 
-  /** Until somebody opens it, or about so long: whoever waits looks at the time again. */
+  /**
+   * Waits until `open` is called or about `ms` have passed. The timer may fire early, so the caller must
+   * check the time again.
+   */
   wait(ms: number | null = null): Promise<void> {
     return new Promise((resolve) => {
       const timer = ms === null ? null : callLater(() => this.open(), ms);

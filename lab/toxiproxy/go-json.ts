@@ -1,11 +1,14 @@
-/** What the original's decoder makes of a request, which differs from `JSON.parse` in what it overlooks. */
+/**
+ * Decodes and encodes JSON as Go's `encoding/json` does in the real Toxiproxy. It is more lenient than
+ * `JSON.parse`.
+ */
 
-/** Says what is wrong with a body. */
+/** Thrown when a request body is invalid. */
 export class BadBody extends Error {}
 
 export type FieldType = 'string' | 'bool' | 'int' | 'float' | 'any';
 
-/** A number that was not written as a whole one, as `1.5` or `1e2`. */
+/** A number that was not written as an integer literal, such as `1.5` or `1e2`. */
 class Fraction {
   readonly value: number;
   constructor(text: string) {
@@ -16,7 +19,11 @@ class Fraction {
 const TOKEN = /"(?:\\.|[^"\\])*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 const FRACTION = '\u0000fraction';
 
-/** The first value of a body; what follows it is ignored. @throws BadBody */
+/**
+ * Decodes the first JSON value in `body`, and ignores whatever follows it.
+ *
+ * @throws BadBody
+ */
 export function decode(body: string): unknown {
   const text = body.trimStart();
   if (text === '') throw new BadBody('EOF');
@@ -34,7 +41,9 @@ export function decode(body: string): unknown {
   }
 }
 
-/** Up to where its brackets are closed. */
+/**
+ * Returns the text of the first JSON value: up to its matching bracket, or the first token if it is a scalar.
+ */
 function firstValue(text: string): string {
   if (!/^[[{]/.test(text)) return /^("(\\.|[^"\\])*"|[^\s,\]}]+)/.exec(text)?.[0] ?? text;
   let depth = 0;
@@ -48,9 +57,10 @@ function firstValue(text: string): string {
 }
 
 /**
- * The fields of an object: by name, whatever their case. Unknown ones are ignored, and null counts as not given.
+ * Reads the fields of an object, matching names case-insensitively. Unknown fields are ignored, and null
+ * counts as absent.
  *
- * @throws BadBody where one is of another type.
+ * @throws BadBody if a field has the wrong type.
  */
 export function fieldsOf(
   value: unknown,
@@ -94,7 +104,7 @@ function nameOf(value: unknown): string {
   return typeof value === 'boolean' ? 'bool' : typeof value;
 }
 
-/** As the original writes it: what could be HTML is escaped. */
+/** Encodes JSON as the real Toxiproxy does, with HTML-sensitive characters escaped. */
 export function encode(value: unknown): string {
   return JSON.stringify(value).replace(
     /[<>&\u2028\u2029]/g,

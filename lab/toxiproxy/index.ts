@@ -1,5 +1,6 @@
 /**
- * Slow, narrow, cut and broken links for the tests of any program.
+ * A Toxiproxy-compatible TCP proxy that injects latency, bandwidth limits, timeouts and resets, for testing
+ * any program.
  *
  * @module kontiki/toxiproxy
  */

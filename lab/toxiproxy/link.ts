@@ -7,13 +7,15 @@ import { noop } from './toxics.ts';
 const CAPACITY = 16;
 const nothing: Toxic = { kind: noop, attributes: {}, toxicity: 1 };
 
-/** One direction of a connection: from one socket through a chain of toxics to the other. */
+/**
+ * One direction of a connection. Data flows from one socket through a chain of toxics to the other socket.
+ */
 export class Link {
   readonly #random: () => number;
   readonly #end = new Channel(CAPACITY);
-  /** The first passes everything on, and stays. */
+  /** The chain of stages. The first is a pass-through stage that is never removed. */
   readonly #stages: Stage[] = [];
-  /** By the toxic's name. */
+  /** The stages by toxic name. */
   readonly #byName = new Map<string, Stage>();
 
   constructor(
@@ -34,12 +36,12 @@ export class Link {
     this.#stages.unshift(first);
     for (const stage of this.#stages) stage.start();
     this.#read(from, first.input);
-    // The other direction hears of it by that socket, and its toxics may keep the end from whoever is there.
+    // The opposite link sees this socket close, and its toxics may delay the close for the other side.
     const end = (): void => close(to);
     this.#write(to).then(end, end);
   }
 
-  /** Behind all others. */
+  /** Adds a toxic at the end of the chain. */
   async add(name: string, toxic: Toxic): Promise<void> {
     const before = this.#last();
     await before.halt();
@@ -85,7 +87,7 @@ export class Link {
     input.onRoom = () => {
       if (from.isPaused()) from.resume();
     };
-    // Whoever ends one half is taken to want no more of the other, as in the original.
+    // As in the real Toxiproxy, a half-close is treated as a close of the whole connection.
     for (const event of ['end', 'error', 'close']) from.on(event, () => input.close());
   }
 

@@ -8,14 +8,14 @@ export interface ProxySettings {
   readonly enabled: boolean;
 }
 
-/** A toxic with what was said of it. */
+/** A toxic together with the `type` and `stream` strings from the request that created it. */
 export interface ToldToxic extends NamedToxic {
   readonly type: string;
-  /** As it was written. */
+  /** The direction as spelled in the request, in its original case. */
   readonly stream: string;
 }
 
-/** Listens at one address, and hands on to another what its toxics let through. */
+/** A proxy that listens at one address and forwards data through its toxics to an upstream address. */
 export class TcpProxy {
   readonly name: string;
   readonly #random: () => number;
@@ -34,7 +34,7 @@ export class TcpProxy {
     return this.#settings;
   }
 
-  /** Upstream first, each in the order of creation. */
+  /** The upstream toxics followed by the downstream ones, each in order of creation. */
   get toxics(): readonly ToldToxic[] {
     const of = (direction: Direction): ToldToxic[] =>
       this.#toxics.filter((toxic) => toxic.direction === direction);
@@ -45,7 +45,11 @@ export class TcpProxy {
     return this.#toxics.find((toxic) => toxic.name === name);
   }
 
-  /** What is as it was keeps its connections. @throws Error when it cannot listen there; then all is as before. */
+  /**
+   * Applies new settings. Connections stay open if the settings are unchanged.
+   *
+   * @throws Error if the proxy cannot listen at the new address. It then keeps its previous settings.
+   */
   async change(to: ProxySettings): Promise<void> {
     const before = this.#settings;
     const isMoved = before.enabled && !isSameAddress(to.listen, before.listen);
@@ -56,7 +60,7 @@ export class TcpProxy {
       this.#settings = { ...to, listen: isMoved || !before.enabled ? to.listen : before.listen };
       return;
     }
-    // The old address may be the new one by another name, so it has to be free first.
+    // Release the old address first, because the new one may be another name for it.
     this.#unlisten();
     try {
       this.#settings = { ...to, listen: await this.#listen(to.listen) };
@@ -67,7 +71,7 @@ export class TcpProxy {
     this.#closeConnections();
   }
 
-  /** Closes its port and all its connections. */
+  /** Stops listening and closes all connections. */
   stop(): void {
     this.#closeConnections();
     this.#unlisten();
@@ -100,7 +104,7 @@ export class TcpProxy {
     } catch (error) {
       throw new Error(`listen tcp: ${error instanceof Error ? error.message : String(error)}`);
     }
-    // A half-closed connection is ended by the links, in their own time.
+    // Allow half-open sockets, so that the links and their toxics decide when a connection closes.
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, (client) =>
       this.#accept(client),
     );
@@ -112,7 +116,7 @@ export class TcpProxy {
     return formatAddress(addressOf(server));
   }
 
-  /** The port is free at once; connections go on. */
+  /** Releases the port immediately. Existing connections stay open. */
   #unlisten(): void {
     this.#server?.close();
     this.#server = null;
@@ -140,9 +144,10 @@ export class TcpProxy {
     server.once('error', refuse);
     const of = this.#server;
     server.once('connect', () => {
-      // From here on the links say what becomes of the client.
+      // From here on, the links decide when to close the client's socket.
       server.off('error', refuse).on('error', () => {});
-      // It was stopped or moved meanwhile.
+      // The client has gone, or the proxy was stopped or moved, while the upstream connection was being
+      // opened.
       if (client.destroyed || of !== this.#server) {
         client.destroy();
         server.destroy();
@@ -160,7 +165,7 @@ export class TcpProxy {
   }
 }
 
-/** `localhost` is the address that it stands for. */
+/** Whether two addresses are the same, treating `localhost`, `127.0.0.1` and `::1` as one host. */
 function isSameAddress(one: string, other: string): boolean {
   if (one === other) return true;
   try {

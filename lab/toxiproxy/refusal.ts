@@ -1,4 +1,4 @@
-/** Why a request is not carried out, with the status that says so. */
+/** The error for a refused API request, with the HTTP status to respond with. */
 export class Refusal extends Error {
   readonly status: number;
   constructor(status: number, message: string) {

@@ -28,7 +28,10 @@ interface ToxicFields {
   readonly attributes?: unknown;
 }
 
-/** All proxies of a server, and what may be done with them. Every method throws Refusal, and has changed nothing then. */
+/**
+ * The proxies of one server, and the API operations on them. A method that fails throws Refusal and leaves
+ * the affected proxy unchanged.
+ */
 export class Registry {
   readonly #proxies = new Map<string, TcpProxy>();
   readonly #random: () => number;
@@ -37,7 +40,7 @@ export class Registry {
     this.#random = random;
   }
 
-  /** By name. */
+  /** All proxies, sorted by name. */
   get all(): readonly TcpProxy[] {
     return [...this.#proxies.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
@@ -62,9 +65,10 @@ export class Registry {
   }
 
   /**
-   * Creates all of them. One that is there already, with the same addresses, stays as it is.
+   * Creates the listed proxies. An existing proxy with the same name and addresses is left unchanged.
    *
-   * @param made - gets each, also when a later one fails.
+   * @param created - Receives each proxy as it is handled, so that the caller has them even if a later one
+   *   fails.
    */
   async populate(body: unknown, made: TcpProxy[]): Promise<void> {
     if (!Array.isArray(body)) throw new Refusal(400, 'bad request body: json: cannot unmarshal into a list');
@@ -96,7 +100,7 @@ export class Registry {
     for (const name of [...this.#proxies.keys()]) this.remove(name);
   }
 
-  /** Every proxy is enabled, and has no toxics. */
+  /** Enables every proxy and removes all toxics. */
   async reset(): Promise<void> {
     for (const proxy of this.all) {
       await orRefuse(proxy.change({ ...proxy.settings, enabled: true }));
@@ -123,7 +127,7 @@ export class Registry {
     return toxic;
   }
 
-  /** Of a toxic only the attributes and the toxicity change. */
+  /** Updates a toxic. Only its attributes and toxicity can change. */
   async changeToxic(proxyName: string, name: string, body: unknown): Promise<ToldToxic> {
     const known = this.toxic(proxyName, name);
     const { toxicity = known.toxicity, attributes }: ToxicFields = read(body, TOXIC_FIELDS);
@@ -138,7 +142,10 @@ export class Registry {
     await this.proxy(proxyName).removeToxic(this.toxic(proxyName, name));
   }
 
-  /** It stays as it was where it cannot listen there. */
+  /**
+   * Applies new settings to a proxy and removes its toxics. If the proxy cannot listen at the new address, it
+   * is left unchanged.
+   */
   async #replace(
     proxy: TcpProxy,
     { listen = '', upstream = '', enabled = true }: ProxyFields,
@@ -177,7 +184,7 @@ function required(
   return { name, upstream };
 }
 
-/** What is not given stays as it was, and is 0 in the beginning. */
+/** Merges the given attributes into the previous ones. An attribute that was never set is 0. */
 function attributesOf(
   names: readonly string[],
   given: unknown,

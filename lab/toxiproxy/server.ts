@@ -4,17 +4,17 @@ import { bodyOf, handle } from './api.ts';
 import { Registry } from './registry.ts';
 
 export interface ToxiproxyOptions {
-  /** Where the API listens. Default: localhost. */
+  /** The host that the HTTP API listens on. Default: localhost. */
   readonly host?: string;
-  /** 0 takes a free one. Default: 8474. */
+  /** The port of the HTTP API, or 0 for any free port. Default: 8474. */
   readonly port?: number;
-  /** From 0 up to 1; what toxics leave to chance comes from here. Default: `Math.random`. */
+  /** The source of randomness for toxics, returning values in [0, 1). Default: `Math.random`. */
   readonly random?: () => number;
 }
 
 /**
- * A server that speaks Toxiproxy's HTTP API: links through its proxies can be slow, narrow, cut or reset, as any client
- * of Toxiproxy asks for.
+ * A server that implements Toxiproxy's HTTP API. Any Toxiproxy client can use it to create proxies and to
+ * delay, throttle, cut or reset their connections.
  *
  * ```ts
  * const toxiproxy = await Toxiproxy.start({ port: 0 });
@@ -22,7 +22,7 @@ export interface ToxiproxyOptions {
  * ```
  */
 export class Toxiproxy {
-  /** Of the API: what its clients are told. */
+  /** The base URL of the HTTP API, to pass to a Toxiproxy client. */
   readonly url: string;
   readonly #server: Server;
   readonly #registry: Registry;
@@ -35,12 +35,17 @@ export class Toxiproxy {
     this.url = `http://${formatAddress(addressOf(server))}`;
   }
 
-  /** @throws Error when nobody can listen there. */
+  /**
+   * Starts the server.
+   *
+   * @throws Error if it cannot listen at the given host and port.
+   */
   static async start(options: ToxiproxyOptions = {}): Promise<Toxiproxy> {
     const { host = 'localhost', port = 8474, random = Math.random } = options;
     const registry = new Registry(random);
     const end = new AbortController();
-    // Clients end idle connections. Where both may, one that is late asks over a connection that has just ended, and fails.
+    // Only clients close idle connections. If the server did too, a client could send a request on a
+    // connection that has just closed, and fail.
     const server = createServer({ keepAliveTimeout: 0 }, oneByOne(registry, end.signal));
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
@@ -49,12 +54,16 @@ export class Toxiproxy {
     return new Toxiproxy(server, registry, end);
   }
 
-  /** Creates proxies, as `POST /populate` does. @throws Refusal */
+  /**
+   * Creates proxies, as `POST /populate` does.
+   *
+   * @throws Refusal
+   */
   async populate(proxies: unknown): Promise<void> {
     await this.#registry.populate(proxies, []);
   }
 
-  /** Ends everything: the API, the proxies, and their connections. */
+  /** Closes the HTTP API, all proxies and their connections. */
   async close(): Promise<void> {
     this.#end.abort();
     this.#registry.clear();
@@ -63,7 +72,10 @@ export class Toxiproxy {
   }
 }
 
-/** Changes take turns. None waits for a client that has not said yet what it wants. */
+/**
+ * Returns a request handler that runs conflicting changes one at a time. A request joins the queue only when
+ * its body is complete, so a slow client blocks no others.
+ */
 function oneByOne(
   registry: Registry,
   end: AbortSignal,
@@ -77,7 +89,7 @@ function oneByOne(
       const answer = async (): Promise<void> => {
         if (end.aborted) return;
         await handle(registry, { request, text }, response).catch(fail);
-        // It was in the middle of this one: no proxy outlives the server.
+        // The server closed during this request. Remove any proxy that the request created.
         if (end.aborted) registry.clear();
       };
       if (request.method === 'GET') answer();
@@ -86,9 +98,15 @@ function oneByOne(
   };
 }
 
-/** Two changes of one proxy would get in each other's way, and one may take long: a toxic that resets is only removed when it did. */
+/**
+ * Serializes the changes to each proxy, because concurrent ones would interfere. Different proxies have
+ * separate queues, because a change can take long: removing a `reset_peer` toxic waits for its reset.
+ */
 class Turns {
-  /** By proxy, the last one under way since everything was changed; those that make a proxy are alike. */
+  /**
+   * The latest pending change for each proxy since the last global change. Requests that create a proxy share
+   * the empty key.
+   */
   readonly #last = new Map<string, Promise<void>>();
   #lastOfAll: Promise<void> = Promise.resolve();
 

@@ -2,17 +2,20 @@ import { Channel, type Chunk } from './channel.ts';
 import { callLater, Gate } from './gate.ts';
 import { type Attributes, noop, type Stream, type ToxicKind } from './toxics.ts';
 
-/** A toxic as it is set. */
+/** A toxic's kind and current settings. */
 export interface Toxic {
   readonly kind: ToxicKind;
   readonly attributes: Attributes;
-  /** Of connections that it holds. */
+  /** The probability, from 0 to 1, that the toxic affects a given connection. */
   readonly toxicity: number;
 }
 
 const CAPACITY = 16;
 
-/** A toxic at work on one direction of one connection. Whether it is, is drawn each time that it starts. */
+/**
+ * Runs one toxic on one direction of one connection. Each time the stage starts, the toxicity decides at
+ * random whether the toxic is active.
+ */
 export class Stage implements Stream {
   readonly memory = { passed: 0 };
   readonly random: () => number;
@@ -33,7 +36,7 @@ export class Stage implements Stream {
     output.onRoom = () => this.#gate.open();
   }
 
-  /** Whether its connections end with it. */
+  /** Whether removing this stage must close the connection. */
   get closesWhenRemoved(): boolean {
     return this.#isAtWork && this.#toxic.kind.closesWhenRemoved === true;
   }
@@ -49,7 +52,7 @@ export class Stage implements Stream {
     });
   }
 
-  /** Resolves once it touches nothing any more; what it had in hand went on. */
+  /** Interrupts the toxic. Resolves when the toxic has stopped and has passed on the data that it held. */
   halt(): Promise<void> {
     this.#isInterrupted = true;
     this.#gate.open();
@@ -84,7 +87,10 @@ export class Stage implements Stream {
       await new Promise<void>((resolve) => callLater(resolve, leftMs));
   }
 
-  /** Whoever changes a toxic does not wait for a reader that takes nothing: what is in hand then goes on without room. */
+  /**
+   * Writes a chunk to the output, and waits while the output is full. An interrupt ends the wait and exceeds
+   * the capacity, so that a stalled reader cannot block a change to the toxic.
+   */
   async send(bytes: Buffer, atMs = performance.now()): Promise<void> {
     while (this.output.isFull && !this.#isInterrupted) await this.#gate.wait();
     this.output.put({ bytes, atMs });

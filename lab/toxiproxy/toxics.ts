@@ -1,42 +1,42 @@
 import type { Chunk } from './channel.ts';
 
-/** One direction of one connection, as a toxic sees it. */
+/** The interface through which a toxic reads and writes one direction of one connection. */
 export interface Stream {
   /**
-   * The next chunk. `closed` after the last one, `interrupted` when the toxic was changed or taken away, `silence` when nothing came
-   * for so long.
+   * Returns the next chunk. Returns `closed` after the last chunk, `interrupted` if the toxic was changed or
+   * removed, and `silence` if nothing arrived for `idleMs`.
    */
   next(silenceMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'silence'>;
-  /** false: it was interrupted. */
+  /** Waits for `ms`. Returns false if the toxic was interrupted first. */
   sleep(ms: number): Promise<boolean>;
-  /** The same, and nothing interrupts it. */
+  /** Waits for `ms`, ignoring interrupts. */
   sleepThrough(ms: number): Promise<void>;
   send(bytes: Buffer, atMs?: number): Promise<void>;
-  /** Ends the connection. */
+  /** Closes the connection. */
   close(): void;
   random(): number;
-  /** Of this connection, also when the toxic is changed. */
+  /** Per-connection state that survives changes to the toxic. */
   readonly memory: { passed: number };
 }
 
 export type Attributes = Readonly<Record<string, number>>;
 
 export interface ToxicKind {
-  /** In the order in which they are told. */
+  /** The attribute names, in the order in which the API returns them. */
   readonly attributes: readonly string[];
-  /** Why these make no sense; null: they do. */
+  /** Returns an error message if the attributes are invalid, and otherwise null. */
   readonly mistakeIn?: (attributes: Attributes) => string | null;
-  /** Of chunks that may wait there. */
+  /** The number of chunks that the toxic's input queue holds. */
   readonly capacity?: number;
-  /** Connections that it held do not go on without it. */
+  /** Whether removing the toxic closes the connections that it was affecting. */
   readonly closesWhenRemoved?: boolean;
-  /** Connections that begin while it is there end by a reset. */
+  /** Whether connections that open while the toxic exists end with a TCP reset. */
   readonly resets?: boolean;
-  /** Returns once it is interrupted, or the stream is closed. */
+  /** Processes the stream until the toxic is interrupted or the stream closes. */
   run(stream: Stream, attributes: Attributes): Promise<void>;
 }
 
-/** As it comes. */
+/** Forwards every chunk unchanged. */
 async function pass(stream: Stream): Promise<void> {
   for (let next = await stream.next(); typeof next === 'object'; next = await stream.next())
     await stream.send(next.bytes, next.atMs);
@@ -58,14 +58,14 @@ const latency: ToxicKind = {
   },
 };
 
-/** At least so long between two pieces. */
+/** The bandwidth toxic splits data into pieces that each take at most this long to send. */
 const PIECE_MS = 100;
 
 const bandwidth: ToxicKind = {
   attributes: ['rate'],
   mistakeIn: ({ rate = 0 }) => (rate < 0 ? 'rate is below 0' : null),
   async run(stream, { rate = 0 }) {
-    // A thousand bytes a second are one a millisecond.
+    // The rate is in KB/s, which equals bytes per millisecond.
     const pieceBytes = rate * PIECE_MS;
     for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
       let { bytes } = next;
@@ -100,7 +100,7 @@ const timeout: ToxicKind = {
   async run(stream, { timeout: ms = 0 }) {
     const silenceMs = ms > 0 ? ms : undefined;
     let next = await stream.next(silenceMs);
-    // All data is lost, and begins the time anew.
+    // Discard all data. Each chunk restarts the timeout.
     while (typeof next === 'object') next = await stream.next(silenceMs);
     if (next === 'silence') stream.close();
   },
@@ -135,7 +135,10 @@ const slicer: ToxicKind = {
   },
 };
 
-/** Halves, give or take the variation, until none is much larger than the average. */
+/**
+ * Splits `bytes` recursively near the middle, with a random offset of up to `variation`, until no slice is
+ * larger than `average + variation`.
+ */
 function* slicesOf(
   bytes: Buffer,
   by: { readonly average: number; readonly variation: number; readonly random: () => number },

@@ -13,22 +13,25 @@ function pageOf(name: string, content: string): string {
   return file;
 }
 
-itInBrowser('a page that needs nothing has no troubles', async (open) => {
+itInBrowser('the browser harness reports no problems for a self-contained page', async (open) => {
   const page = await open(pageOf('alone.html', '<button onclick="this.textContent = 2">1</button>'));
   await page.getByRole('button').click();
   expect(await page.getByRole('button').textContent()).toBe('2');
 });
 
-itInBrowser('whatever a page asks for, complains of or throws is a trouble', async () => {
-  writeFileSync(join(folder, 'other.css'), 'p { color: red }');
-  const { page, troubles } = await openPage(
-    pageOf(
-      'needy.html',
-      '<link rel="stylesheet" href="other.css"><script>console.error("oh"); throw 1</script>',
-    ),
-  );
-  await page.context().close();
-  expect(troubles).toHaveLength(3);
-  expect(troubles.join('\n')).toMatch(/it asks for file:.*other\.css/);
-  expect(troubles.join('\n')).toContain('oh');
-});
+itInBrowser(
+  "the browser harness reports a page's requests, console errors and exceptions as problems",
+  async () => {
+    writeFileSync(join(folder, 'other.css'), 'p { color: red }');
+    const { page, troubles } = await openPage(
+      pageOf(
+        'needy.html',
+        '<link rel="stylesheet" href="other.css"><script>console.error("oh"); throw 1</script>',
+      ),
+    );
+    await page.context().close();
+    expect(troubles).toHaveLength(3);
+    expect(troubles.join('\n')).toMatch(/unexpected request for file:.*other\.css/);
+    expect(troubles.join('\n')).toContain('oh');
+  },
+);

@@ -8,18 +8,19 @@ const names = ['chromium', 'chromium-browser', 'google-chrome'];
 const executable = found();
 let running: Promise<Browser> | null = null;
 
-/** Opens a file as a user would; what follows a `#` is for the page. */
+/** Opens a local HTML file in the browser. Anything after `#` becomes the URL fragment. */
 export type Open = (file: string, options?: BrowserContextOptions) => Promise<Page>;
 
 /**
- * A test in a real browser. It fails as well if a page that it opens complains on the console, throws, or asks
- * anybody for anything. Where there is no Chromium it is skipped, and the run's last lines say so.
+ * Registers a test that runs in Chromium. The test also fails if a page that it opens logs an error or
+ * warning, throws, or requests any other resource. If Chromium is not installed, the test is skipped, and the
+ * summary of the test run says so.
  */
 export function itInBrowser(name: string, run: (open: Open) => Promise<void>): void {
-  // Once for each file: test files share this module.
+  // Register the hook on every call, because test files share this module and each must close the browser.
   afterAll(close);
   it(name, async ({ skip }) => {
-    if (executable === null) return skip('no Chromium here; on Debian: apt-get install chromium');
+    if (executable === null) return skip('Chromium is not installed; on Debian: apt-get install chromium');
     const opened: OpenedPage[] = [];
     try {
       await run(async (file, options) => {
@@ -36,12 +37,12 @@ export function itInBrowser(name: string, run: (open: Open) => Promise<void>): v
 
 export interface OpenedPage {
   readonly page: Page;
-  /** What the page complained of, threw or asked for, so far. */
+  /** The page's console errors and warnings, uncaught exceptions and unexpected requests so far. */
   readonly troubles: readonly string[];
 }
 
 export async function openPage(file: string, options: BrowserContextOptions = {}): Promise<OpenedPage> {
-  if (executable === null) throw new Error('no Chromium here');
+  if (executable === null) throw new Error('Chromium is not installed');
   running ??= chromium.launch({ executablePath: executable });
   const context = await (await running).newContext({ ...options, offline: true });
   const page = await context.newPage();
@@ -55,7 +56,7 @@ export async function openPage(file: string, options: BrowserContextOptions = {}
   page.on('pageerror', (error) => troubles.push(String(error)));
   page.on('request', (request) => {
     const [asked = ''] = request.url().split('#');
-    if (asked !== address && !/^(data|blob):/.test(asked)) troubles.push(`it asks for ${asked}`);
+    if (asked !== address && !/^(data|blob):/.test(asked)) troubles.push(`unexpected request for ${asked}`);
   });
   await page.goto(`${address}#${hash}`);
   return { page, troubles };

@@ -6,59 +6,62 @@ import { parseScenario } from '../../lab/scenario/parse.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { itInBrowser } from './browser.ts';
 
-/** The page that the command names, which `npm run build` makes. */
+/** Returns the path of the page that `kontiki playground` prints. `npm run build` creates that file. */
 function pageFile(): string {
   const machine = testMachine();
   expect(playgroundCommand(machine)).toBe(0);
   return fileURLToPath(/file:\S+/.exec(machine.printed.join(''))?.[0] ?? '');
 }
 
-const leader = (page: Page) => page.getByRole('button', { name: /^n\d leads/ });
+const leader = (page: Page) => page.getByRole('button', { name: /^n\d leader/ });
 const click = (page: Page, name: string | RegExp) => page.getByRole('button', { name, exact: true }).click();
 
-/** As fast as it goes. */
+/** Sets playback to its highest speed. */
 const hurry = (page: Page) => page.getByRole('slider', { name: 'Speed' }).press('End');
 
-/** All that is shown of a moment. */
+/** Returns the HTML of the page sections that show the current step. */
 const shown = (page: Page) =>
   page
     .locator('.picture, .logs, .now, .on-the-way')
     .evaluateAll((parts) => parts.map((part) => part.innerHTML));
 
-it('`kontiki playground` names the page', () => {
+it('`kontiki playground` prints the location of the page', () => {
   expect(pageFile()).toMatch(/docs.playground\.html$/);
 });
 
-itInBrowser('ten clicks make the real core elect, lose and elect again', async (open) => {
-  const page = await open(pageFile());
-  await hurry(page);
-  for (const name of [
-    'Give it a value',
-    /^Crash n\d$/,
-    /^Start n\d$/,
-    /^Cut n\d off$/,
-    'Give the leader a value',
-    /^Join n\d again$/,
-  ]) {
-    await click(page, name);
-  }
-  await leader(page).click();
-  await click(page, 'Crash it');
-  await leader(page).waitFor();
-  await click(page, 'Pause');
-  await click(page, 'Step →');
-  const terms = await page.getByRole('button', { name: /^n\d leads, term/ }).getAttribute('aria-label');
-  expect(Number(/\d+$/.exec(terms ?? '')?.[0])).toBeGreaterThan(4);
-  expect(await page.locator('.logs').textContent()).toMatch(/a2 committed/);
-});
+itInBrowser(
+  'ten clicks in the playground make the real core elect a leader, lose it and elect another',
+  async (open) => {
+    const page = await open(pageFile());
+    await hurry(page);
+    for (const name of [
+      'Propose a value',
+      /^Crash n\d$/,
+      /^Restart n\d$/,
+      /^Isolate n\d$/,
+      'Propose a value to the leader',
+      /^Reconnect n\d$/,
+    ]) {
+      await click(page, name);
+    }
+    await leader(page).click();
+    await click(page, 'Crash');
+    await leader(page).waitFor();
+    await click(page, 'Pause');
+    await click(page, 'Step →');
+    const terms = await page.getByRole('button', { name: /^n\d leader, term/ }).getAttribute('aria-label');
+    expect(Number(/\d+$/.exec(terms ?? '')?.[0])).toBeGreaterThan(4);
+    expect(await page.locator('.logs').textContent()).toMatch(/a2 committed/);
+  },
+);
 
 itInBrowser(
-  'going back and forward gives the same moment; so do a history that was left, and a link',
+  'the playground shows the same state after rewinding and replaying, switching histories, or following a link',
   async (open) => {
     const file = pageFile();
     const page = await open(file);
     await hurry(page);
-    await click(page, 'Give it a value');
+    await click(page, 'Propose a value');
     await page.getByRole('button', { name: /^Crash n\d$/ }).waitFor();
     await page.keyboard.press('ArrowRight');
     const before = await shown(page);
@@ -79,21 +82,23 @@ itInBrowser(
   },
 );
 
-itInBrowser('it is told in words, and done by keys', async (open) => {
+itInBrowser('the playground can be operated by keyboard, and describes events in text', async (open) => {
   const page = await open(pageFile());
   await hurry(page);
   await leader(page).waitFor();
   await page.keyboard.press('3');
   await page.keyboard.press('c');
   await page.getByRole('status').filter({ hasText: /./ }).waitFor();
-  await page.getByRole('button', { name: 'n3 is down, term 2' }).waitFor();
+  await page.getByRole('button', { name: 'n3 down, term 2' }).waitFor();
   expect(await page.getByRole('list', { name: 'What happened' }).textContent()).toContain('n3 crashes');
   await click(page, 'Open as scenario');
   const text = await page.getByRole('textbox').inputValue();
   expect(parseScenario({ text, file: 'playground' }).timeline).toHaveLength(1);
 });
 
-/** Of each message that is seen during some frames, how many places it had. */
+/**
+ * A browser script that counts, for each message shown during 12 frames, how many distinct positions it had.
+ */
 const placesOfMessages = `new Promise((resolve) => {
   const places = new Map();
   let frames = 0;
@@ -109,9 +114,9 @@ const placesOfMessages = `new Promise((resolve) => {
   look();
 })`;
 
-itInBrowser('messages travel, and stand still for whoever wants no motion', async (open) => {
+itInBrowser('playground messages are animated, unless the user prefers reduced motion', async (open) => {
   for (const reducedMotion of ['no-preference', 'reduce'] as const) {
-    // In the middle of the first election.
+    // Open the run in the middle of its first election.
     const page = await open(`${pageFile()}#5.46_at.5.600`, { reducedMotion });
     await click(page, 'Run');
     const most = Math.max(...((await page.evaluate(placesOfMessages)) as number[]));
@@ -120,7 +125,7 @@ itInBrowser('messages travel, and stand still for whoever wants no motion', asyn
   }
 });
 
-itInBrowser('it fits a phone', async (open) => {
+itInBrowser('the playground fits the width of a phone screen', async (open) => {
   const page = await open(pageFile(), { viewport: { width: 390, height: 800 } });
   await hurry(page);
   await leader(page).waitFor();

@@ -5,7 +5,7 @@ import { parseScenario } from '../../lab/scenario/parse.ts';
 import { soakDocument } from '../../lab/soak/soak-document.ts';
 import { SimulatedRandom } from '../../lab/world/simulated/random.ts';
 
-it('any seed and time give a scenario that loses one server at a time, and the power of all, and of one, at the end', () => {
+it('every soak scenario loses one server at a time, and ends with a power loss on all servers and then on one', () => {
   fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 20, max: 300 }), (seed, seconds) => {
       const text = toYaml(soakDocument(SimulatedRandom.fromSeed(seed), seconds));
@@ -28,7 +28,7 @@ it('any seed and time give a scenario that loses one server at a time, and the p
   );
 });
 
-it('a night fits in, with fewer operations a second', () => {
+it('a six-hour soak scenario lowers the operation rate to stay within the operation limit', () => {
   const text = toYaml(soakDocument(SimulatedRandom.fromSeed(1), 6 * 3600));
   const { durationMs, workload } = parseScenario({ text, file: 'soak.yaml', charactersMax: text.length });
   expect([durationMs, workload.operationsPerSecond]).toEqual([6 * 3_600_000, 23]);

@@ -68,7 +68,7 @@ describe('urgent messages', () => {
     expect(a.events).toEqual([{ kind: 'connected', peer: 'b' }]);
   });
 
-  it('use a separate connection that closes with the data connection and emits no events at the receiver', async () => {
+  it('cause no events at the receiver when their connections open and close', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     a.know(b);

@@ -24,7 +24,7 @@ const append = (rest: Partial<AppendEntries> = {}): AppendEntries => ({
 
 describe('an envelope', () => {
   for (const [kind, message] of Object.entries(messages)) {
-    it(`with a ${kind} comes back as it was`, () => {
+    it(`with a ${kind} survives an encode and decode unchanged`, () => {
       fc.assert(
         fc.property(envelopeWith(message), (sent) => {
           expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
@@ -34,7 +34,7 @@ describe('an envelope', () => {
     });
   }
 
-  it('leaves the asked headroom before its first byte', () => {
+  it('is encoded with the requested headroom before its first byte', () => {
     const sent = envelope(append());
     const bytes = encodeEnvelope(sent, 8);
     expect(bytes.length).toBe(encodeEnvelope(sent).length + 8);
@@ -57,7 +57,7 @@ describe('an envelope', () => {
     expect(entry.payload.buffer).toBe(bytes.buffer);
   });
 
-  it('is encoded without keeping anything of the original', () => {
+  it('shares no memory with its encoding', () => {
     const payload = new Uint8Array([1, 2, 3]);
     const entries = [{ kind: 'command', index: 11, term: 4, payload }] as const;
     const bytes = encodeEnvelope(envelope(append({ entries })));
@@ -68,11 +68,11 @@ describe('an envelope', () => {
   });
 });
 
-describe('envelopes of one sender', () => {
+describe('the route cache: envelopes from one sender', () => {
   const from = { id: 'n1', incarnation: '00000000000000aa', boot: 3 };
   const comesBack = (sent: Envelope) => expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
 
-  it('each say their own group, cluster and receiver, however many there are', () => {
+  it('keep their own group, cluster and receiver, even with more routes than the cache holds', () => {
     const rests = ['default', 'other'].flatMap((group) =>
       [null, '00000000000000cc'].flatMap((clusterId) =>
         ['n2', 'n3', 'n4'].flatMap((id) =>
@@ -88,7 +88,7 @@ describe('envelopes of one sender', () => {
     for (const rest of [...rests, ...rests.toReversed()]) comesBack(envelope(query, rest));
   });
 
-  it('say who sends and receives now, where those were changed in place', () => {
+  it('encode the current sender and receiver after those objects are mutated', () => {
     const sent = envelope(query, { from: { ...from } });
     const changes = [
       [sent.from, { boot: 4 }],
@@ -103,24 +103,26 @@ describe('envelopes of one sender', () => {
     }
   });
 
-  it('are refused each time where a name is none', () => {
+  it('with an invalid group name are refused every time', () => {
     comesBack(envelope(query, { from }));
     const encode = () => encodeEnvelope(envelope(query, { from, group: 'no name' }));
-    expect([reasonOf(encode), reasonOf(encode)]).toEqual(Array(2).fill('group "no name" is no name'));
+    expect([reasonOf(encode), reasonOf(encode)]).toEqual(
+      Array(2).fill('group "no name" is not a valid name'),
+    );
   });
 });
 
-describe('an envelope in pieces', () => {
+describe('encodeInPieces()', () => {
   const sent = (...sizes: number[]) => {
     const entries = sizes.map((size, at) => command(11 + at, 5, ...new Uint8Array(size).fill(at + 1)));
     return envelope(append({ entries }));
   };
 
   it.each([
-    ['one with small payloads', sent(1, 20_000), 1],
-    ['one without payloads', envelope(query), 1],
-    ['one with large payloads', sent(30_000, 3_000), 3],
-  ])('is, joined, what it is as a whole: %s', (_, one, count) => {
+    ['an envelope with small payloads', sent(1, 20_000), 1],
+    ['an envelope without payloads', envelope(query), 1],
+    ['an envelope with large payloads', sent(30_000, 3_000), 3],
+  ])('yields the same bytes as encodeEnvelope() for %s', (_, one, count) => {
     const [first, ...rest] = encodeInPieces(one, frameHeadBytes);
     expect(rest).toHaveLength(count - 1);
     sealFrame(first, rest);
@@ -128,15 +130,15 @@ describe('an envelope in pieces', () => {
     expect(Buffer.concat([first, ...rest]).equals(whole)).toBe(true);
   });
 
-  it('has the large payloads themselves among them', () => {
+  it('returns large payloads without copying them', () => {
     const one = sent(30_000);
     const [entry] = one.message.kind === 'AppendEntries' ? one.message.entries : [];
     expect(encodeInPieces(one, 0)[1]).toBe(entry?.kind === 'command' && entry.payload);
   });
 });
 
-describe('bytes that were changed', () => {
-  it('are refused, or are the one encoding of another envelope', () => {
+describe('decoding corrupted bytes', () => {
+  it('either fails or yields an envelope that encodes to those same bytes', () => {
     const mutation = fc.record({ at: fc.nat(), to: fc.integer({ min: 0, max: 255 }), cut: fc.nat(3) });
     fc.assert(
       fc.property(anyEnvelope, fc.array(mutation, { minLength: 1, maxLength: 3 }), (sent, mutations) => {
@@ -157,7 +159,8 @@ describe('bytes that were changed', () => {
         const entries = 'entries' in message ? message.entries : [];
         const holdsJson =
           message.kind === 'InstallSnapshot' || entries.some((entry) => entry.kind === 'configuration');
-        // JSON has spaces to spare: there the envelope is compared, elsewhere every byte.
+        // JSON has several encodings of one value, so compare envelopes if there is JSON, and bytes
+        // otherwise.
         if (holdsJson) expect(decodeEnvelope(encodeEnvelope(decoded))).toStrictEqual(decoded);
         else expect([...encodeEnvelope(decoded)]).toEqual([...bytes]);
       }),
@@ -165,7 +168,7 @@ describe('bytes that were changed', () => {
     );
   });
 
-  it('by a cut anywhere are refused', () => {
+  it('fails for an envelope truncated at any point', () => {
     const bytes = encodeEnvelope(envelope(append()));
     for (let length = 0; length < bytes.length; length += 1) {
       expect(
@@ -175,14 +178,14 @@ describe('bytes that were changed', () => {
     }
   });
 
-  it('by a byte more are refused', () => {
+  it('fails for an envelope with a trailing byte', () => {
     for (const message of [append(), query]) {
       const bytes = Uint8Array.from([...encodeEnvelope(envelope(message)), 0]);
       expect(reasonOf(() => decodeEnvelope(bytes))).toMatch(/bytes/);
     }
   });
 
-  it('at random never make anything but a refusal', () => {
+  it('always fails with MalformedFrame for random bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         expect(reasonOf(() => decodeEnvelope(bytes))).not.toBe('accepted');
@@ -192,64 +195,92 @@ describe('bytes that were changed', () => {
   });
 });
 
-describe('decoding refuses, and says why,', () => {
+describe('decoding an envelope refuses, with a reason,', () => {
   const cases: readonly [string, Uint8Array, RegExp][] = [
-    ['nothing', new Uint8Array(0), /ends within header/],
-    ['no array', packr.pack('hello'), /header: expected an array, found byte 0xa5/],
-    ['another wire version', packr.pack([1, 'g']), /wire version 1; this side speaks 2/],
+    ['nothing', new Uint8Array(0), /ends in the middle of header/],
+    ['a header that is not an array', packr.pack('hello'), /header: expected an array, found byte 0xa5/],
+    ['another wire version', packr.pack([1, 'g']), /unsupported wire version 1, expected 2/],
     ['an unknown kind', packed(99), /unknown message kind 99/],
-    ['a missing field', packed(8, 1, 1), /kind 8 with 3 values, not 7/],
-    ['a field too many', packed(10, [], 1), /kind 10 with 3 values, not 2/],
-    ['text for a number', packed(8, '1', 1, 0, 0, 0, 0), /term: expected an integer, found byte 0xa1/],
-    ['a number for a flag', packed(11, 1, null), /empty: expected true or false, found byte 0x01/],
+    ['a missing field', packed(8, 1, 1), /kind 8 has 3 values, expected 7/],
+    ['an extra field', packed(10, [], 1), /kind 10 has 3 values, expected 2/],
+    [
+      'a string in place of a number',
+      packed(8, '1', 1, 0, 0, 0, 0),
+      /term: expected an integer, found byte 0xa1/,
+    ],
+    ['a number in place of a boolean', packed(11, 1, null), /empty: expected true or false, found byte 0x01/],
     ['a negative number', packed(8, 1, 1, -1, 0, 0, 0), /leaderCommit: expected an integer, found byte 0xff/],
-    ['a fraction for an index', packed(8, 1, 1, 0.5, 0, 0, 0), /leaderCommit is 0.5, not a safe integer/],
+    ['a fractional index', packed(8, 1, 1, 0.5, 0, 0, 0), /leaderCommit is 0.5, not a safe integer/],
     [
       'an unsafe integer',
       packed(8, 1, 1, 2 ** 53, 0, 0, 0),
       /leaderCommit is 9007199254740992, not a safe integer/,
     ],
     [
-      'an infinite promise',
+      'an infinite promiseMs',
       packed(9, 1, 1, 0, 0, Number.POSITIVE_INFINITY, 0, false),
       /promiseMs is Infinity/,
     ],
-    ['a promise that is no number', packed(9, 1, 1, 0, 0, Number.NaN, 0, false), /promiseMs is NaN/],
-    ['round 0 of a heartbeat', packed(8, 1, 0, 0, 0, 0, 0), /round is 0, less than 1/],
-    ['freshness of no boot', packed(8, 1, 1, 0, 0, 7, 0), /freshness of boot 0/],
-    ['a read without an id', packed(17, 1, 1), /kind 17 with 3 values, not 5/],
-    ['a transfer that is no flag', packed(3, 4, 0, 0, 1), /leadershipTransfer: expected true or false/],
-    ['term 0 of a TimeoutNow', packed(16, 0), /term is 0, less than 1/],
-    ['a match beyond the verified', packed(6, 1, 5, 4), /matchIndex 5 is beyond verifiedIndex 4/],
-    ['an index without a term', packed(3, 4, 7, 0, false), /lastLogIndex 7 with lastLogTerm 0/],
-    ['a term without an index', packed(3, 4, 0, 2, false), /lastLogIndex 0 with lastLogTerm 2/],
-    ['a log ahead of its term', packed(3, 4, 7, 5, false), /lastLogTerm 5 is beyond term 4/],
+    ['a promiseMs of NaN', packed(9, 1, 1, 0, 0, Number.NaN, 0, false), /promiseMs is NaN/],
+    ['a heartbeat with round 0', packed(8, 1, 0, 0, 0, 0, 0), /round is 0, less than 1/],
     [
-      'sizes beyond the payloads',
+      'a freshness proof with boot number 0',
+      packed(8, 1, 1, 0, 0, 7, 0),
+      /freshness proof with boot number 0/,
+    ],
+    ['a ReadIndexRequest without an id', packed(17, 1, 1), /kind 17 has 3 values, expected 5/],
+    [
+      'a leadershipTransfer that is not a boolean',
+      packed(3, 4, 0, 0, 1),
+      /leadershipTransfer: expected true or false/,
+    ],
+    ['a TimeoutNow with term 0', packed(16, 0), /term is 0, less than 1/],
+    [
+      'a matchIndex greater than verifiedIndex',
+      packed(6, 1, 5, 4),
+      /matchIndex 5 is greater than verifiedIndex 4/,
+    ],
+    [
+      'a positive lastLogIndex with lastLogTerm 0',
+      packed(3, 4, 7, 0, false),
+      /lastLogIndex 7 and lastLogTerm 0 must be/,
+    ],
+    [
+      'a positive lastLogTerm with lastLogIndex 0',
+      packed(3, 4, 0, 2, false),
+      /lastLogIndex 0 and lastLogTerm 2 must be/,
+    ],
+    [
+      'a lastLogTerm greater than the message term',
+      packed(3, 4, 7, 5, false),
+      /lastLogTerm 5 is greater than term 4/,
+    ],
+    [
+      'payloads shorter than their declared sizes',
       withPayloads(packed(5, 5, 1, 1, 0, [3], [1, 5, 0]), 1, 2),
-      /payloads of 3 bytes in 2/,
+      /payload sizes add up to 3 bytes, but 2 bytes follow/,
     ],
     [
-      'payloads beyond the sizes',
+      'payloads longer than their declared sizes',
       withPayloads(packed(5, 5, 1, 1, 0, [1], [1, 5, 0]), 1, 2),
-      /payloads of 1 bytes in 2/,
+      /payload sizes add up to 1 bytes, but 2 bytes follow/,
     ],
     [
-      'runs of too few',
+      'runs that cover too few entries',
       withPayloads(packed(5, 5, 1, 1, 0, [1, 1], [1, 5, 0]), 1, 2),
-      /runs of 1 entries for 2 payloads/,
+      /runs cover 1 entries, but there are 2 payloads/,
     ],
     [
-      'runs of too many',
+      'runs that cover too many entries',
       withPayloads(packed(5, 5, 1, 1, 0, [1], [9, 5, 0]), 1),
-      /runs of 9 entries for 1 payloads/,
+      /runs cover 9 entries, but there are 1 payloads/,
     ],
-    ['half a run', packed(5, 5, 1, 1, 0, [], [1, 5]), /runs of 2 numbers/],
-    ['a run of none', packed(5, 5, 1, 1, 0, [], [0, 5, 0]), /run count is 0, less than 1/],
+    ['an incomplete run', packed(5, 5, 1, 1, 0, [], [1, 5]), /runs array has 2 numbers/],
+    ['a run of zero entries', packed(5, 5, 1, 1, 0, [], [0, 5, 0]), /run count is 0, less than 1/],
     [
-      'a run in two',
+      'two adjacent runs with the same term and kind',
       withPayloads(packed(5, 5, 1, 1, 0, [1, 1], [1, 5, 0, 1, 5, 0]), 1, 2),
-      /two runs that are one/,
+      /two adjacent runs have the same term and kind/,
     ],
     [
       'an unknown kind of entry',
@@ -259,18 +290,22 @@ describe('decoding refuses, and says why,', () => {
     [
       'a no-op with a payload',
       withPayloads(packed(5, 5, 1, 1, 0, [1], [1, 5, 1]), 1),
-      /entry 2: a no-op with 1 bytes/,
+      /entry 2: a no-op must be empty, but has 1 bytes/,
     ],
-    ['a configuration of garbage', withPayloads(packed(5, 5, 1, 1, 0, [1], [1, 5, 2]), 1), /entry 2: .*JSON/],
     [
-      'terms that go back',
+      'a configuration entry that is not JSON',
+      withPayloads(packed(5, 5, 1, 1, 0, [1], [1, 5, 2]), 1),
+      /entry 2: .*JSON/,
+    ],
+    [
+      'decreasing terms',
       withPayloads(packed(5, 5, 1, 4, 0, [1], [1, 3, 0]), 1),
-      /an entry of term 3 after term 4/,
+      /an entry of term 3 follows term 4/,
     ],
     [
-      'a term beyond the leader',
+      'an entry term greater than the message term',
       withPayloads(packed(5, 5, 1, 4, 0, [1], [1, 6, 0]), 1),
-      /term 6 in a message of term 5/,
+      /term 6 is in a message of the lower term 5/,
     ],
     [
       'an entry of term 0',
@@ -278,30 +313,30 @@ describe('decoding refuses, and says why,', () => {
       /run term is 0, less than 1/,
     ],
     [
-      'indexes past the safe ones',
+      'indexes beyond the safe integers',
       withPayloads(packed(5, 5, 2 ** 53 - 1, 4, 0, [1], [1, 5, 0]), 1),
-      /beyond the safe integers/,
+      /exceed the safe integer range/,
     ],
     [
-      'a long form of a short number',
+      'a small number in a long encoding',
       Uint8Array.from([0x99, 0xcc, 0x01]),
       /wire version is not in its shortest form/,
     ],
     [
-      'a float for a small integer',
+      'a small integer encoded as a float',
       Uint8Array.from([0x99, 0xcb, 0x3f, 0xf0, 0, 0, 0, 0, 0, 0]),
       /shortest form/,
     ],
-    ['an empty name', packr.pack([2, '', null]), /group "" is no name/],
-    ['a name of 65', packr.pack([2, 'x'.repeat(65), null]), /is no name/],
-    ['a name with a space', packr.pack([2, 'a b', null]), /group "a b" is no name/],
-    ['a name beyond ASCII', packr.pack([2, 'é', null]), /group has characters other than printable ASCII/],
+    ['an empty name', packr.pack([2, '', null]), /group "" is not a valid name/],
+    ['a name of 65 characters', packr.pack([2, 'x'.repeat(65), null]), /is not a valid name/],
+    ['a name with a space', packr.pack([2, 'a b', null]), /group "a b" is not a valid name/],
+    ['a non-ASCII name', packr.pack([2, 'é', null]), /group has characters other than printable ASCII/],
     [
       'an upper-case cluster id',
       packr.pack([2, 'g', 'AAAAAAAAAAAAAAAA']),
       /clusterId .* is not 16 lower-case hex/,
     ],
-    ['boot 0', packr.pack([2, 'g', null, 'n1', '00000000000000aa', 0]), /from.boot is 0, less than 1/],
+    ['boot number 0', packr.pack([2, 'g', null, 'n1', '00000000000000aa', 0]), /from.boot is 0, less than 1/],
   ];
   for (const [what, bytes, why] of cases) {
     it(what, () => {
@@ -309,46 +344,64 @@ describe('decoding refuses, and says why,', () => {
     });
   }
 
-  it('a configuration nested deeper than the stack', () => {
+  it('a configuration nested deeply enough to overflow the stack', () => {
     const nested = `{"clusterId":${'['.repeat(100_000)}${']'.repeat(100_000)}}`;
     const header = packed(5, 5, 1, 1, 0, [nested.length], [1, 5, 2]);
     const bytes = Buffer.concat([header, Buffer.from(nested)]);
     expect(reasonOf(() => decodeEnvelope(bytes))).toMatch(/entry 2: clusterId is an object/);
   });
 
-  it('an array that claims a length it does not have, without making room for it', () => {
+  it('an array that claims a huge length, without allocating it', () => {
     const claimed = [0xdd, 0x7f, 0xff, 0xff, 0xff];
     const fields = packed(5, 5, 1, 1, 0, 0, 0);
     const lie = (claim: readonly number[]) =>
       reasonOf(() => decodeEnvelope(Uint8Array.from([...fields.subarray(0, -2), ...claim])));
-    expect(reasonOf(() => decodeEnvelope(Uint8Array.from(claimed)))).toMatch(/ends within wire version/);
-    expect(lie(claimed)).toMatch(/2147483647 entries; one message holds at most/);
-    expect(lie([0xdd, 0x00, 0x0f, 0xff, 0xff])).toMatch(/ends within payload size/);
+    expect(reasonOf(() => decodeEnvelope(Uint8Array.from(claimed)))).toMatch(
+      /ends in the middle of wire version/,
+    );
+    expect(lie(claimed)).toMatch(/2147483647 entries exceed the limit of/);
+    expect(lie([0xdd, 0x00, 0x0f, 0xff, 0xff])).toMatch(/ends in the middle of payload size/);
   });
 });
 
-describe('encoding refuses, and says why,', () => {
+describe('encoding an envelope refuses, with a reason,', () => {
   const heartbeat = { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null } as const;
   const cases: readonly [string, Envelope, RegExp][] = [
-    ['a hole in the entries', envelope(append({ entries: [command(12, 4)] })), /entry 12 where 11 belongs/],
     [
-      'terms that go back',
+      'a gap in the entry indexes',
+      envelope(append({ entries: [command(12, 4)] })),
+      /found entry 12 where entry 11 was expected/,
+    ],
+    [
+      'decreasing terms',
       envelope(append({ entries: [command(11, 2)] })),
-      /an entry of term 2 after term 3/,
+      /an entry of term 2 follows term 3/,
     ],
     [
-      'a term beyond its own',
+      'an entry term greater than the message term',
       envelope(append({ entries: [command(11, 6)] })),
-      /term 6 in a message of term 5/,
+      /term 6 is in a message of the lower term 5/,
     ],
-    ['an entry of term 0', envelope(append({ entries: [command(11, 0)] })), /an entry of term 0/],
-    ['a fractional term', envelope(append({ entries: [command(11, 4.5)] })), /an entry of term 4.5/],
-    ['a negative commit index', envelope(append({ leaderCommit: -1 })), /leaderCommit is -1, less than 0/],
-    ['a prevLogTerm of no entry', envelope(append({ prevLogTerm: 0 })), /prevLogIndex 10 with prevLogTerm 0/],
-    ['term 0 of a leader', envelope({ ...heartbeat, term: 0 }), /term is 0, less than 1/],
-    ['a round that is no number', envelope({ ...heartbeat, round: Number.NaN }), /round is NaN/],
     [
-      'a negative promise',
+      'an entry of term 0',
+      envelope(append({ entries: [command(11, 0)] })),
+      /an entry has the invalid term 0/,
+    ],
+    [
+      'a fractional term',
+      envelope(append({ entries: [command(11, 4.5)] })),
+      /an entry has the invalid term 4.5/,
+    ],
+    ['a negative commit index', envelope(append({ leaderCommit: -1 })), /leaderCommit is -1, less than 0/],
+    [
+      'prevLogTerm 0 with a positive prevLogIndex',
+      envelope(append({ prevLogTerm: 0 })),
+      /prevLogIndex 10 and prevLogTerm 0 must be/,
+    ],
+    ['a heartbeat with term 0', envelope({ ...heartbeat, term: 0 }), /term is 0, less than 1/],
+    ['a round of NaN', envelope({ ...heartbeat, round: Number.NaN }), /round is NaN/],
+    [
+      'a negative promiseMs',
       envelope({
         kind: 'HeartbeatResponse',
         term: 1,
@@ -361,20 +414,24 @@ describe('encoding refuses, and says why,', () => {
       /promiseMs is -1/,
     ],
     [
-      'a match beyond the verified',
+      'a matchIndex greater than verifiedIndex',
       envelope({ kind: 'AppendEntriesResponse', accepted: true, term: 1, matchIndex: 2, verifiedIndex: 1 }),
-      /matchIndex 2 is beyond verifiedIndex 1/,
+      /matchIndex 2 is greater than verifiedIndex 1/,
     ],
     [
-      'freshness of boot 0',
+      'a freshness proof with boot number 0',
       envelope({ ...heartbeat, freshness: { boot: 0, stamp: 1, index: 1 } }),
       /boot is 0, less than 1/,
     ],
-    ['a bad group', envelope(heartbeat, { group: 'a/b' }), /group "a\/b" is no name/],
+    ['a bad group', envelope(heartbeat, { group: 'a/b' }), /group "a\/b" is not a valid name/],
     ['a bad cluster id', envelope(heartbeat, { clusterId: 'c' }), /clusterId "c" is not 16 lower-case hex/],
-    ['a bad receiver', envelope(heartbeat, { to: { id: '', incarnation: null } }), /to.id "" is no name/],
     [
-      'boot 0',
+      'a bad receiver',
+      envelope(heartbeat, { to: { id: '', incarnation: null } }),
+      /to.id "" is not a valid name/,
+    ],
+    [
+      'boot number 0',
       envelope(heartbeat, { from: { id: 'n1', incarnation: '00000000000000aa', boot: 0 } }),
       /from.boot is 0, less than 1/,
     ],
@@ -385,7 +442,7 @@ describe('encoding refuses, and says why,', () => {
     });
   }
 
-  it('more entries than one message holds, and takes as many as it does', () => {
+  it('more than entriesPerMessageMax entries, but accepts exactly that many', () => {
     const noops = (count: number) =>
       Array.from({ length: count }, (_, i) => ({ kind: 'noop', index: 11 + i, term: 5 }) as const);
     const most = envelope(append({ entries: noops(entriesPerMessageMax) }));
@@ -393,7 +450,7 @@ describe('encoding refuses, and says why,', () => {
     expect(message.kind === 'AppendEntries' && message.entries.length).toBe(entriesPerMessageMax);
     const more = envelope(append({ entries: noops(entriesPerMessageMax + 1) }));
     expect(reasonOf(() => encodeEnvelope(more))).toMatch(
-      /1048577 entries; one message holds at most 1048576/,
+      /1048577 entries exceed the limit of 1048576 per message/,
     );
   });
 });

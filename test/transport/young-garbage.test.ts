@@ -2,7 +2,7 @@ import { GCProfiler } from 'node:v8';
 import { expect, it } from 'vitest';
 import { matchWithGarbage } from '../../src/transport/young-garbage.ts';
 
-it('the bytes of buffers bring about collections of young garbage, also once that is compiled', () => {
+it('paceMinorGc() triggers minor GCs in proportion to buffer bytes, also after V8 has optimized it', () => {
   const matchGibibyte = () => {
     for (let piece = 0; piece < 2 ** 20; piece += 1) matchWithGarbage(1024);
   };
@@ -11,6 +11,6 @@ it('the bytes of buffers bring about collections of young garbage, also once tha
   profiler.start();
   matchGibibyte();
   const young = profiler.stop().statistics.filter(({ gcType }) => gcType === 'Scavenge');
-  // No Node's young heap takes more than 64 MiB at a time.
+  // In every Node version, the young generation holds at most 64 MiB between collections.
   expect(young.length).toBeGreaterThanOrEqual(15);
 });

@@ -11,7 +11,7 @@ interface ChosenProps {
   readonly act: (action: Action) => void;
 }
 
-/** What can be done to the replica that is chosen, or to the cluster. */
+/** Shows the actions for the selected replica, or for the cluster if no replica is selected. */
 export function Chosen({ world, chosen, act }: ChosenProps) {
   const replica = world.replicas.find(({ id }) => id === chosen);
   return (
@@ -40,7 +40,7 @@ function Everyone({ world, act }: Omit<ChosenProps, 'chosen'>) {
           disabled={leader === null}
           onClick={() => leader && act({ kind: 'propose', to: leader.id })}
         >
-          Give the leader a value
+          Propose a value to the leader
         </button>
         {free !== undefined && (
           <button type="button" disabled={leader === null} onClick={() => act({ kind: 'add', id: free })}>
@@ -60,26 +60,26 @@ function One({ replica, world, act }: { readonly replica: Replica } & Omit<Chose
   return (
     <>
       <h2>
-        {id} {lookInWords[look]}, in term {termOf(replica)}
+        {id}: {lookInWords[look]}, term {termOf(replica)}
       </h2>
       <div class="row">
         <button type="button" disabled={core === null} onClick={() => act({ kind: 'propose', to: id })}>
-          Give it a value
+          Propose a value
         </button>
         <button type="button" onClick={() => act({ kind: core === null ? 'restart' : 'crash', id })}>
-          {core === null ? 'Start it' : 'Crash it'}
+          {core === null ? 'Restart' : 'Crash'}
         </button>
         <button type="button" onClick={() => act({ kind: isCutOff ? 'reconnect' : 'cut-off', id })}>
-          {isCutOff ? 'Join it again' : 'Cut it off'}
+          {isCutOff ? 'Reconnect' : 'Isolate'}
         </button>
         {look !== 'outside' && (
           <button type="button" disabled={world.leader === null} onClick={() => act({ kind: 'remove', id })}>
-            Remove it
+            Remove from the cluster
           </button>
         )}
         {look === 'outside' && (
           <button type="button" disabled={world.leader === null} onClick={() => act({ kind: 'add', id })}>
-            Make it a member
+            Add to the cluster
           </button>
         )}
         {look === 'follows' && (
@@ -88,12 +88,12 @@ function One({ replica, world, act }: { readonly replica: Replica } & Omit<Chose
             disabled={world.leader === null}
             onClick={() => act({ kind: 'hand-over', to: id })}
           >
-            Let it lead
+            Make it the leader
           </button>
         )}
       </div>
       <fieldset class="row">
-        <legend>Its links</legend>
+        <legend>Links</legend>
         {others.map((other) => {
           const isCut = world.network.isCut(id, other.id);
           return (
@@ -110,7 +110,7 @@ function One({ replica, world, act }: { readonly replica: Replica } & Omit<Chose
       </fieldset>
       {core !== null && (
         <details>
-          <summary>All that it knows</summary>
+          <summary>Full Raft state</summary>
           <pre>{describeState(core.state)}</pre>
         </details>
       )}

@@ -2,11 +2,11 @@ import { type Player, speeds } from './player.ts';
 
 interface ControlsProps {
   readonly player: Player;
-  /** Does it, and shows what came of it. */
+  /** Applies an update to the player and re-renders the page. */
   readonly change: (how: (player: Player) => void) => void;
 }
 
-/** Time: on and off, one step, how fast, and back to any moment. */
+/** The playback controls: run and pause, single steps, speed, and a slider to go back to any step. */
 export function Controls({ player, change }: ControlsProps) {
   const { run, isPlaying, speed } = player;
   const { steps, atMs } = run.moment;
@@ -78,13 +78,15 @@ export function Controls({ player, change }: ControlsProps) {
 }
 
 function speedInWords(speed: number): string {
-  if (speed === 1) return 'as fast as real';
+  if (speed === 1) return 'real time';
   return speed < 1 ? `${Math.round(1 / speed)} times slower` : `${speed} times faster`;
 }
 
 function whereInWords({ run }: Player): string {
-  if (run.isFull) return 'This history is as long as it can be. Go back in it, or begin anew.';
-  if (run.nextAt === null) return 'Nothing happens by itself any more.';
-  if (run.hasFuture) return 'This is the past: what you do now begins another history, and this one is kept.';
+  if (run.isFull)
+    return 'This history has reached its step limit. Go back to an earlier step, or start a new cluster.';
+  if (run.nextAt === null) return 'No more events are scheduled.';
+  if (run.hasFuture)
+    return 'You are viewing the past. An action now starts a new history, and this one is kept.';
   return '';
 }

@@ -10,10 +10,10 @@ export const SIZE = { width: 530, height: 530 };
 export const RADIUS = 50;
 const RING = 200;
 const MIDDLE: Point = { x: 265, y: 265 };
-/** So that messages of both directions pass each other. */
+/** The sideways offset of a message from its link, so that messages in opposite directions do not overlap. */
 const SIDE = 9;
 
-/** Where each replica stands: in a ring, the first on top. */
+/** Returns the position of each replica on a ring, with the first at the top. */
 export function placesOf({ replicas }: World): Map<NodeId, Point> {
   return new Map(
     replicas.map(({ id }, at) => {
@@ -23,7 +23,9 @@ export function placesOf({ replicas }: World): Map<NodeId, Point> {
   );
 }
 
-/** @param share - of the way from the edge of one replica to that of the other. */
+/**
+ * Returns the point at `fraction` (0 to 1) of the way from the edge of one replica to the edge of the other.
+ */
 export function onTheWay(from: Point, to: Point, share: number): Point {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];

@@ -2,15 +2,15 @@ import type { Player } from './player.ts';
 
 export const keysInWords: readonly (readonly [string, string])[] = [
   ['Space', 'run or pause'],
-  ['← →', 'one step back or on'],
-  ['1 to 7', 'choose a replica'],
-  ['v', 'give it a value, or else the leader'],
-  ['c', 'crash it, or start it again'],
-  ['x', 'cut it off, or join it again'],
-  ['Esc', 'choose nobody'],
+  ['← →', 'step back or forward'],
+  ['1 to 7', 'select a replica'],
+  ['v', 'propose a value to the selected replica, or to the leader'],
+  ['c', 'crash or restart the selected replica'],
+  ['x', 'isolate or reconnect the selected replica'],
+  ['Esc', 'clear the selection'],
 ];
 
-/** @returns what the key does; null for nothing of ours. */
+/** Returns the handler for a keyboard shortcut, or null if the key has none. */
 export function actOf(key: string): ((player: Player) => void) | null {
   switch (key) {
     case ' ':

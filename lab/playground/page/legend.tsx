@@ -18,7 +18,7 @@ const entries: Message = {
 };
 const beat: Message = { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null };
 
-/** What travels; answers are hollow. */
+/** The legend for the message symbols. */
 export function Legend() {
   return (
     <p class="legend hint">
@@ -31,7 +31,7 @@ export function Legend() {
       <span>
         <MessageMark message={beat} /> heartbeats
       </span>{' '}
-      <span>answers are hollow</span>
+      <span>responses are hollow</span>
     </p>
   );
 }

@@ -1,6 +1,9 @@
 import type { Entry } from '../../../src/raft/log/entry.ts';
 
-/** A value is its letter; `•` opens a term, `M` changes the membership. */
+/**
+ * Returns the label of a log entry: its letter for a command, `•` for a leader's no-op, and `M` for a
+ * membership change.
+ */
 export function letterOf(entry: Entry): string {
   switch (entry.kind) {
     case 'command':
@@ -13,7 +16,10 @@ export function letterOf(entry: Entry): string {
   }
 }
 
-/** As much as fits on a message. */
+/**
+ * Returns the label of an AppendEntries symbol: the entries' letters if at most two, and otherwise their
+ * count.
+ */
 export function lettersOf(entries: readonly Entry[]): string {
   return entries.length > 2 ? `${entries.length}` : entries.map(letterOf).join('');
 }

@@ -3,17 +3,17 @@ import type { Replica } from '../replica.ts';
 import type { World } from '../world.ts';
 import { letterOf } from './letters.ts';
 
-/** As many as fit beside each other on a phone. */
+/** The number of log entries shown, which is as many as fit across a phone screen. */
 const SHOWN = 9;
 
-/** Every log, entry by entry, the latest ones. */
+/** A table of the latest entries in each replica's log. */
 export function Logs({ world }: { readonly world: World }) {
   const longest = Math.max(...world.replicas.map(({ entries }) => entries.length));
   const first = Math.max(1, longest - SHOWN + 1);
   const indexes = Array.from({ length: Math.min(SHOWN, longest) }, (_, at) => first + at);
   return (
     <section class="logs">
-      <h2 id="logs">Their logs</h2>
+      <h2 id="logs">Logs</h2>
       <table aria-labelledby="logs">
         <thead>
           <tr>
@@ -42,13 +42,13 @@ export function Logs({ world }: { readonly world: World }) {
       </table>
       <p class="hint">
         Small numbers are terms. <span class="cell committed">a</span> known to be committed,{' '}
-        <span class="cell">a</span> not yet. • opens a term, M is the membership.
+        <span class="cell">a</span> not yet. • is a new leader's no-op, and M is a membership entry.
       </p>
     </section>
   );
 }
 
-/** Whoever is down knows nothing. */
+/** Returns the replica's commit index, or 0 if it is down, since the commit index is not persisted. */
 function committedAt({ core }: Replica): number {
   return core?.state.commitIndex ?? 0;
 }

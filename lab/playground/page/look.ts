@@ -1,16 +1,18 @@
 import type { Replica } from '../replica.ts';
 
-/** How a replica is drawn and called. Each has a word and an outline of its own, beside its colour. */
+/**
+ * The status that a replica is shown with. Each status has its own label and outline, as well as a colour.
+ */
 export type Look = 'leads' | 'follows' | 'asks' | 'campaigns' | 'down' | 'learns' | 'outside';
 
 export const lookInWords: Readonly<Record<Look, string>> = {
-  leads: 'leads',
-  follows: 'follows',
-  asks: 'asks around',
-  campaigns: 'campaigns',
-  down: 'is down',
-  learns: 'learns',
-  outside: 'no member',
+  leads: 'leader',
+  follows: 'follower',
+  asks: 'pre-candidate',
+  campaigns: 'candidate',
+  down: 'down',
+  learns: 'learner',
+  outside: 'non-member',
 };
 
 export function lookOf({ core, id }: Replica): Look {

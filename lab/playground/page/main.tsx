@@ -15,9 +15,12 @@ import { Still } from './still.ts';
 import { latestNews, Now, Story, spoken } from './story.tsx';
 import css from './style.css';
 
-/** Of a run whose first two elections are plain: one asks, and wins. */
+/** A seed for which the first two elections are simple: a single candidate campaigns and wins. */
 const FIRST_SEED = 46;
-/** A pause of the browser is no reason to skip what happens meanwhile. */
+/**
+ * The most time that one animation frame may advance, so that events are not skipped after the browser
+ * pauses.
+ */
 const FRAME_MS_MAX = 100;
 
 class Playground extends Component {
@@ -31,7 +34,8 @@ class Playground extends Component {
     this.#followAddress();
     addEventListener('hashchange', () => this.#followAddress());
     addEventListener('keydown', (event) => this.#onKey(event));
-    // What was clicked keeps no focus, or the next space would press it again. Who presses keys keeps it.
+    // Remove the focus after a mouse click, or the next Space would press the same button again. Keyboard
+    // activation keeps the focus.
     addEventListener('click', ({ target, detail }) => {
       if (detail > 0 && target instanceof HTMLElement) target.blur();
     });
@@ -58,7 +62,7 @@ class Playground extends Component {
     if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return;
     const { target, key } = event;
     if (target instanceof HTMLTextAreaElement) return;
-    // What is in focus takes its own keys first.
+    // A focused control handles its own keys, which take precedence over the shortcuts.
     const hasFocus = target instanceof Element && target.closest('button, input, summary, a') !== null;
     if (hasFocus && /^( |Enter|Arrow.*)$/.test(key)) return;
     const act = actOf(key);
@@ -86,12 +90,10 @@ class Playground extends Component {
         <header>
           <h1>Kontiki playground</h1>
           <p>
-            How <a href="https://raft.github.io">Raft</a> keeps replicas in agreement. The core of Kontiki
-            itself decides here; only its clock, disks and links are played.
+            How <a href="https://raft.github.io">Raft</a> keeps replicas in agreement. This page runs the real
+            Raft core of Kontiki; only the clock, disks and network are simulated.
           </p>
-          {this.#linkIsBad && (
-            <p role="alert">The address says nothing that can be shown, so this is a new cluster.</p>
-          )}
+          {this.#linkIsBad && <p role="alert">The link is invalid, so a new cluster was started.</p>}
         </header>
         <main>
           <div class="seen">
@@ -122,7 +124,7 @@ class Playground extends Component {
         <footer>
           <Sharing player={player} />
           <div class="row">
-            Begin anew with
+            Start a new cluster with
             {[3, 5, 7].map((replicas) => (
               <button
                 key={replicas}

@@ -11,7 +11,7 @@ interface MessagesProps {
   readonly isCalm: boolean;
 }
 
-/** Where a message stands that does not move. */
+/** How far along its link a message is shown when animations are disabled. */
 const CALM_SHARE = 0.3;
 
 export function Messages({ player, placeOf, isCalm }: MessagesProps) {
@@ -37,7 +37,7 @@ export function Messages({ player, placeOf, isCalm }: MessagesProps) {
   );
 }
 
-/** What says more lies above. */
+/** Returns the stacking order of a message. Heartbeats are rendered below all other messages. */
 function weightOf({ envelope: { message } }: Travelling): number {
   return markOf(message) === 'beat' ? 0 : 1;
 }
@@ -62,7 +62,7 @@ function markOf(message: Message): MarkKind {
   }
 }
 
-/** One outside of the picture. */
+/** A message symbol for use in text, outside the cluster diagram. */
 export function MessageMark({ message }: { readonly message: Message }) {
   return (
     <svg
@@ -77,7 +77,10 @@ export function MessageMark({ message }: { readonly message: Message }) {
   );
 }
 
-/** Questions are full and answers hollow; votes are diamonds, entries squares, heartbeats dots. */
+/**
+ * The symbol for a message. Requests are filled and responses are hollow. Votes are diamonds, entries are
+ * squares, and heartbeats are dots.
+ */
 function Mark({ message }: { readonly message: Message }) {
   switch (message.kind) {
     case 'RequestPreVote':

@@ -8,7 +8,7 @@ import type { Player } from './player.ts';
 interface PictureProps {
   readonly player: Player;
   readonly choose: (id: NodeId) => void;
-  /** Messages stand still on their way. */
+  /** If true, messages are shown at a fixed position and are not animated. */
   readonly isCalm: boolean;
 }
 
@@ -98,7 +98,7 @@ function Server({ replica, place: { x, y }, now, isChosen, choose }: ServerProps
   );
 }
 
-/** How much is left of the wait for a leader: a ring that runs out. */
+/** A ring that shows the time remaining until the replica's election timeout. */
 function Patience({ replica: { core }, now }: { readonly replica: Replica; readonly now: number }) {
   const until = core?.state.timers.election;
   if (core == null || until == null) return null;

@@ -3,31 +3,34 @@ import type { Action } from '../action.ts';
 import { linkOf, runOf } from '../link.ts';
 import { type Done, Run } from '../run.ts';
 
-/** Milliseconds of the cluster in one of the watcher's. */
+/** The playback speeds, in simulated milliseconds per real millisecond. */
 export const speeds = [1 / 300, 1 / 100, 1 / 30, 1 / 10, 1 / 3, 1, 3] as const;
-/** While nothing travels there is little to see, so that passes faster; but never faster than real time for it. */
+/**
+ * The speed-up while no message is moving, when there is little to see. It never raises the speed above real
+ * time.
+ */
 const QUIET_FACTOR = 8;
 
-/** A history that was left for another. */
+/** A history that the user branched away from, and can return to. */
 export interface LeftHistory {
-  /** 1, 2, 3, ... in the order in which they were begun. */
+  /** The history's number, starting at 1, in order of creation. */
   readonly name: number;
   readonly done: readonly Done[];
   readonly steps: number;
 }
 
-/** What the page shows, and how time passes in it. */
+/** The state of the page: the run that is shown, the selection, and playback. */
 export class Player {
   run: Run;
   left: LeftHistory[] = [];
-  /** Of the history that is shown. */
+  /** The number of the history that is shown. */
   name = 1;
   isPlaying = true;
   speed: number = 2;
   chosen: NodeId | null = null;
-  /** Changes whenever another run is shown. */
+  /** Incremented whenever a different run is shown. */
   generation = 0;
-  /** Time that has passed beyond the last whole millisecond. */
+  /** The simulated time since the last whole millisecond, used for smooth animation. */
   #beyondMs = 0;
 
   constructor(run: Run) {
@@ -38,7 +41,7 @@ export class Player {
     return this.run.moment.atMs + this.#beyondMs;
   }
 
-  /** The watcher's time passed. */
+  /** Advances playback by `elapsedMs` of real time. */
   pass(elapsedMs: number): void {
     if (!this.isPlaying || this.run.nextAt === null) return;
     const target = this.shownAt + elapsedMs * this.#pace();
@@ -70,7 +73,9 @@ export class Player {
     this.run.goTo(Math.max(0, steps));
   }
 
-  /** Another history, from its end; the present one takes its place. */
+  /**
+   * Shows the saved history with index `at`, at its last step, and saves the current history in its place.
+   */
   swap(at: number): void {
     const history = this.left[at];
     if (history === undefined) return;
@@ -81,7 +86,7 @@ export class Player {
     this.goTo(history.steps);
   }
 
-  /** @returns whether the link says anything. */
+  /** Shows the run that a link describes. Returns false if the link is invalid. */
   follow(link: string): boolean {
     const run = runOf(link);
     if (run === null) return false;

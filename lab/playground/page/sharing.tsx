@@ -5,21 +5,21 @@ import type { Player } from './player.ts';
 interface Taken {
   readonly title: string;
   readonly text: string;
-  /** Under which name it can be saved. */
+  /** The file name to offer for download. */
   readonly file?: string;
 }
 
-/** This moment for somebody else, and this history for `kontiki run`. */
+/** Buttons that share the current moment as a link, or export the history as a scenario for `kontiki run`. */
 export function Sharing({ player }: { readonly player: Player }) {
   const [shown, show] = useState<Taken | null>(null);
   return (
-    <section class="sharing" aria-label="Take it along">
+    <section class="sharing" aria-label="Share">
       <div class="row">
         <button
           type="button"
           onClick={() => {
             history.replaceState(null, '', `#${player.link}`);
-            show({ title: 'The address of this page leads to this moment now.', text: location.href });
+            show({ title: 'The URL of this page now links to this moment.', text: location.href });
           }}
         >
           Link to this moment
@@ -28,7 +28,7 @@ export function Sharing({ player }: { readonly player: Player }) {
           type="button"
           onClick={() =>
             show({
-              title: '`npx kontiki run playground.yaml` runs it, and judges every step.',
+              title: '`npx kontiki run playground.yaml` runs this scenario and checks every step.',
               text: asScenario(player.run),
               file: 'playground.yaml',
             })

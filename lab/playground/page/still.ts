@@ -1,12 +1,15 @@
 import { Component, type ComponentChildren } from 'preact';
 
 interface StillProps {
-  /** It is drawn anew only when this differs. */
+  /** The content is re-rendered only when this value changes. */
   readonly by: string;
   readonly draw: () => ComponentChildren;
 }
 
-/** Time passes sixty times a second, and most of the page says the same meanwhile. */
+/**
+ * Skips re-rendering its content. The page renders 60 times per second, but most of it changes far less
+ * often.
+ */
 export class Still extends Component<StillProps> {
   override shouldComponentUpdate({ by }: StillProps): boolean {
     return by !== this.props.by;

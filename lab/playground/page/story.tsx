@@ -3,11 +3,13 @@ import { tell, wordsOf } from '../tell.ts';
 import type { Told } from '../told.ts';
 
 const ITEMS = 40;
-/** A quiet cluster has many heartbeats and little to tell. */
+/**
+ * The number of recent steps to scan. An idle cluster produces many heartbeats and few events worth showing.
+ */
 const LOOKED_AT = 2_000;
 
 interface Item {
-  /** The step it stands for; of several the latest. */
+  /** The number of the step, or of the latest one if the item combines several. */
   readonly number: number;
   readonly step: Step;
   readonly told: Told;
@@ -22,7 +24,9 @@ function toldOf(step: Step): Told {
   return known;
 }
 
-/** What happened, the latest first; what is routine is one item in a row. */
+/**
+ * Returns the items of the event list, newest first. Consecutive routine steps are combined into one item.
+ */
 function itemsOf(steps: readonly Step[]): Item[] {
   const items: Item[] = [];
   const end = Math.max(0, steps.length - LOOKED_AT);
@@ -38,9 +42,9 @@ function itemsOf(steps: readonly Step[]): Item[] {
   return items;
 }
 
-/** A step with the rule that it followed, and the core's own words. */
+/** Explains a step: what happened, which Raft rule applied, and the core's trace of its input and effects. */
 export function Now({ step }: { readonly step: Step | null }) {
-  if (step === null) return <p class="now">They have just started, and know of no leader.</p>;
+  if (step === null) return <p class="now">The replicas have just started, and there is no leader yet.</p>;
   const { what, rule } = toldOf(step);
   const { heard, did } = wordsOf(step);
   return (
@@ -68,7 +72,7 @@ export function Story({
           <li key={number} class={told.weight}>
             <button type="button" onClick={() => goTo(number)} title="Go back to this moment">
               <span class="at">{step.atMs} ms</span>
-              {count > 1 ? `Heartbeats and the like (${count})` : told.what}
+              {count > 1 ? `Heartbeats and other routine steps (${count})` : told.what}
             </button>
           </li>
         ))}
@@ -77,7 +81,10 @@ export function Story({
   );
 }
 
-/** The latest step that changed something that matters; null where none did lately. */
+/**
+ * Returns the latest step that changed roles, commitment or membership, or was a user action. Returns null if
+ * no recent step did.
+ */
 export function latestNews(steps: readonly Step[]): Step | null {
   const end = Math.max(0, steps.length - LOOKED_AT);
   for (let at = steps.length - 1; at >= end; at -= 1) {
@@ -87,7 +94,7 @@ export function latestNews(steps: readonly Step[]): Step | null {
   return null;
 }
 
-/** For ears: whole sentences, and no heartbeats. */
+/** Returns the sentence that a screen reader announces for a step. */
 export function spoken(step: Step | null): string {
   return step === null ? '' : `${toldOf(step).what}.`;
 }

@@ -22,7 +22,7 @@ import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
 const violation = { checker: 'log-matching', sentence: 'n1 and n3 differ at entry 12', atMs: 5 };
 const nothing = { pictures: [], violation: null, virtualMs: 1, struck: [] };
 
-/** Says what it likes of each scenario, and runs none. */
+/** Returns a worker pool that runs nothing, and reports a violation whenever `fails` returns true. */
 function crewOf(fails: (scenario: string, seed: number) => boolean): Crew & { readonly asked: TryRequest[] } {
   const asked: TryRequest[] = [];
   return {
@@ -43,8 +43,8 @@ function crewOf(fails: (scenario: string, seed: number) => boolean): Crew & { re
   };
 }
 
-describe('a crew', () => {
-  it('begins nothing more once it is enough', async () => {
+describe('a fuzzer worker pool', () => {
+  it('starts no more runs once the stop condition is met', async () => {
     const scenario = parseScenario({ text: 'duration: 1s', file: 'short.yaml' });
     const requests = [1, 2, 3].map((seed) => ({ scenario, seed }));
     expect(await soloCrew.tryAll(requests, () => true)).toHaveLength(1);
@@ -52,8 +52,8 @@ describe('a crew', () => {
   });
 });
 
-describe('scenarios by chance', () => {
-  it('are scenarios, whatever chance puts together, and so is most of what grows from them', () => {
+describe('randomly generated scenarios', () => {
+  it('are valid in over 90% of cases, and their mutations in over 80%', () => {
     const random = SimulatedRandom.fromSeed(1);
     let drawn = 0;
     let grown = 0;
@@ -72,7 +72,7 @@ describe('scenarios by chance', () => {
     expect(grown).toBeGreaterThan(240);
   });
 
-  it('are read as their files would be', () => {
+  it('parse the same in memory as from their YAML files', () => {
     const random = SimulatedRandom.fromSeed(2);
     for (let count = 0; count < 50; count += 1) {
       const document = drawDocument(random);
@@ -84,7 +84,7 @@ describe('scenarios by chance', () => {
     }
   });
 
-  it('ask of no cluster what none is said to bear', () => {
+  it('lose at most one server, and keep clock drift within the bound when leases are used', () => {
     const step = (fault: Settings): StepDocument => ({ at: 5, for: 1_000, fault });
     const timeline = [
       step({ wipe: 'leader' }),
@@ -96,7 +96,7 @@ describe('scenarios by chance', () => {
     const faultsOf = (cluster: Settings) =>
       bearable({ ...document, cluster: { ...cluster, replicas: 3 } }).timeline.map(({ fault }) => fault);
     expect(faultsOf({})).toEqual([timeline[0]?.fault, timeline[1]?.fault, timeline[3]?.fault]);
-    // Leaders that read by a lease were told how far clocks drift apart.
+    // With lease reads, clock rates must stay within the configured drift.
     expect(faultsOf({ 'clock-drift': '20%' })).toEqual([
       { wipe: 'leader' },
       { clock: { on: 'all', rate: 0.9 } },
@@ -104,7 +104,7 @@ describe('scenarios by chance', () => {
     ]);
   });
 
-  it('strike no cluster with two things at once of which it bears only one', () => {
+  it('never combine two faults that the cluster tolerates only separately', () => {
     const step = (fault: Settings): StepDocument => ({ at: 5, for: 1_000, fault });
     const jump = step({ clock: { on: 'n1', offset: '-3s' } });
     const pause = step({ pause: 'leader' });
@@ -115,11 +115,11 @@ describe('scenarios by chance', () => {
     const drawn = drawDocument(SimulatedRandom.fromSeed(1));
     const left = (cluster: Settings, ...timeline: StepDocument[]) =>
       bearable({ ...drawn, cluster: { ...cluster, replicas: 5 }, timeline }).timeline;
-    // Whichever comes first, where leaders read by a lease.
+    // With lease reads, only the first kind is kept: clock jumps or pauses.
     expect(left({ 'clock-drift': '20%' }, jump, pause, jump)).toEqual([jump, jump]);
     expect(left({ 'clock-drift': '20%' }, pause, jump)).toEqual([pause]);
     expect(left({}, pause, jump)).toEqual([pause, jump]);
-    // Which nobody may notice.
+    // A jump this small may go undetected.
     const little = step({ clock: { on: 'n1', offset: '-253ms' } });
     expect(left({ 'clock-drift': '20%' }, little, jump)).toEqual([jump]);
     expect(left({}, little)).toEqual([little]);
@@ -131,7 +131,7 @@ describe('scenarios by chance', () => {
     expect(left({}, wipe, late('50ms..500ms'))).toEqual([wipe, late('50ms..500ms')]);
   });
 
-  it('ask often where clocks jump and leaders read by a lease', () => {
+  it('get a higher operation rate when clocks jump and leases are used', () => {
     const drawn = drawDocument(SimulatedRandom.fromSeed(1));
     const asked = (cluster: Settings, offset: string) =>
       bearable({
@@ -144,7 +144,7 @@ describe('scenarios by chance', () => {
     expect(asked({ 'clock-drift': '20%' }, '2ms')).toBe(5);
   });
 
-  it('leave clients outside somebody whom they know', () => {
+  it('with external clients have so few spares that an original member always remains', () => {
     const drawn = drawDocument(SimulatedRandom.fromSeed(1));
     const sparesOf = (replicas: number, workload: Settings) =>
       bearable({ ...drawn, workload, cluster: { replicas, spares: 4 } }).cluster.spares;
@@ -152,7 +152,7 @@ describe('scenarios by chance', () => {
     expect(sparesOf(3, {})).toBe(4);
   });
 
-  it('give a replica the time to meet every failure', () => {
+  it('extend their deadlines for each injected disk or state machine failure', () => {
     const timeline = [
       { at: 5, fault: { every: '900ms', times: 4, disk: { on: 'minority', fail: 'write', times: 4 } } },
       { at: 5, fault: { disk: { on: 'n1', fail: 'read' } } },
@@ -165,16 +165,16 @@ describe('scenarios by chance', () => {
     expect(slower.expect['membership-within']).toBe('140s');
   });
 
-  it('are the same for the same seed, also those that grow from others', async () => {
+  it('are the same for the same campaign seed, including mutated ones', async () => {
     const tried = async (guided: boolean) => {
       const requests: TryRequest[] = [];
       const crew: Crew = {
         async tryAll(round) {
           requests.push(...round);
-          // Every eighth goes where none had been.
+          // About every eighth run reports a new coverage signature.
           return round.map(({ seed }) => ({
             ...nothing,
-            pictures: [seed % 8 === 0 ? `${seed}` : 'as ever'],
+            pictures: [seed % 8 === 0 ? `${seed}` : 'already seen'],
           }));
         },
         close: () => Promise.resolve(),
@@ -185,7 +185,7 @@ describe('scenarios by chance', () => {
     const guided = await tried(true);
     expect(guided).toHaveLength(150);
     expect(await tried(true)).toEqual(guided);
-    // What grows from another one often keeps its seed.
+    // A mutated scenario usually keeps the seed of its parent.
     const seedsOf = (requests: readonly TryRequest[]): number =>
       new Set(requests.map(({ seed }) => seed)).size;
     expect(seedsOf(guided)).toBeLessThan(140);
@@ -193,17 +193,17 @@ describe('scenarios by chance', () => {
   });
 });
 
-describe('a violation', () => {
-  it('is of one kind whatever the names and numbers', () => {
+describe('a violation found by the fuzzer', () => {
+  it('falls into the same bucket regardless of the names and numbers in its message', () => {
     const other = { ...violation, sentence: 'n2 and n4 differ at entry 7,001' };
     expect(bucketOf(other)).toBe(bucketOf(violation));
-    const founded = (id: string) => bucketOf({ ...other, sentence: `n2 founded cluster ${id}` });
+    const founded = (id: string) => bucketOf({ ...other, sentence: `n2 bootstrapped cluster ${id}` });
     expect(founded('07cfaea910d79423')).toBe(founded('f50605f64168a228'));
     expect(bucketOf({ ...other, checker: 'monotone' })).not.toBe(bucketOf(violation));
     expect(bucketOf({ ...other, sentence: 'n2 lost entry 7' })).not.toBe(bucketOf(violation));
   });
 
-  it('leaves of its scenario what it needs, with another seed where it takes one', async () => {
+  it('is shrunk to a minimal scenario, with a different seed if necessary', async () => {
     const document: ScenarioDocument = {
       name: 'found-by-chance',
       cluster: { replicas: 5, backend: 'level' },
@@ -219,7 +219,7 @@ describe('a violation', () => {
       ],
       expect: { 'recovery-within': '30s' },
     };
-    // Without the pause another chance decides.
+    // Without the pause, the scenario fails only with seed 3.
     const crew = crewOf(
       (text, seed) =>
         text.includes('"crash","on":{"kind":"leader"}') && (text.includes('"pause"') || seed === 3),
@@ -244,12 +244,12 @@ describe('a violation', () => {
     });
     expect(text).toContain('$schema=../schema/scenario.schema.json');
     expect(text).toContain('# n1 and n3 differ at entry 12');
-    expect(text).toContain('--seed 3`; of seeds 1 to 20 4 fail');
+    expect(text).toContain('--seed 3`; fails with 4 of seeds 1 to 20');
     const read = parseScenario({ text, file: 'log-matching-3.yaml' });
     expect(read).toMatchObject({ name: 'log-matching-3', timeline: [{ fault: { kind: 'crash' } }] });
   });
 
-  it('is told once for each kind, with the smallest scenario of all', async () => {
+  it('is reported once per bucket, with the smallest scenario that showed it', async () => {
     const crew = crewOf((text) => text.includes('crash'));
     const { found } = await runCampaign({ crew, seed: 1, isOver: ({ runs }) => runs >= 320 });
     const [only, ...others] = found.values();

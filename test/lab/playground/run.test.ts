@@ -10,7 +10,7 @@ import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 import { checkInvariants } from '../../../src/raft/invariants.ts';
 import { runs } from '../../runs.ts';
 
-/** All that a world holds, as text. */
+/** Serializes the complete state of a run's world. */
 function stateOf({ world }: Run): string {
   return JSON.stringify(
     [world.now, world.replicas.map(({ core, entries }) => [core?.state, entries]), world.network.travelling],
@@ -36,7 +36,7 @@ function eventful(): Run {
   return run;
 }
 
-it('going back and forward gives the same state at every step', () => {
+it('rewinding a run reproduces the state that it had at that step', () => {
   const run = eventful();
   const last = 300;
   run.goTo(0);
@@ -51,7 +51,7 @@ it('going back and forward gives the same state at every step', () => {
   }
 });
 
-it('what is done in the past begins another history, and the old one is handed back', () => {
+it('an action after rewinding starts a new history and returns the old one', () => {
   const run = eventful();
   const { steps } = run.moment;
   const done = run.done;
@@ -67,7 +67,7 @@ it('what is done in the past begins another history, and the old one is handed b
   expect(old.world.replicas).toHaveLength(6);
 });
 
-it('a past in which nothing was done is a history too', () => {
+it('an action after rewinding starts a new history even if the rewound steps had no actions', () => {
   const run = new Run({ seed: 1, replicas: 3 });
   run.passTo(1_000);
   expect(run.act({ kind: 'propose', to: 'n1' })).toBeNull();
@@ -76,7 +76,7 @@ it('a past in which nothing was done is a history too', () => {
   expect(run.act({ kind: 'crash', id: 'n1' })).toHaveLength(1);
 });
 
-it('a link leads to the same moment', () => {
+it('a playground link reproduces the exact state of the run', () => {
   const run = eventful();
   const link = linkOf(run.setup, run.done, run.moment);
   expect(link).toMatch(/^5\.7_propose-n\d\.\d+\.1200_crash-n\d\.\d+\.1333_.*_at\.\d+\.6000$/);
@@ -92,11 +92,11 @@ it.each([
   '5.1_crash-n8.1.1_at.0.0',
   '5.1_melt-n1.1.1_at.2.2',
   '5.1_crash-n1',
-])('a link that says nothing is none: %j', (link) => {
+])('an invalid playground link decodes to null: %j', (link) => {
   expect(runOf(link)).toBeNull();
 });
 
-it('a run is a scenario for `kontiki run`, as far as that can be said', () => {
+it('a playground run exports as a valid scenario for `kontiki run`', () => {
   const text = asScenario(eventful());
   expect(text).toMatchInlineSnapshot(`
     "name: from-the-playground
@@ -112,7 +112,7 @@ it('a run is a scenario for `kontiki run`, as far as that can be said', () => {
   expect(parseScenario({ text, file: 'playground' }).timeline).toHaveLength(3);
 });
 
-it('what is over at once, and whoever may be another one, is said in the scenario', () => {
+it('an exported scenario gives instant faults a 1 ms duration, and warns that followers are chosen independently', () => {
   const run = new Run({ seed: 1, replicas: 5 });
   run.passTo(2_000);
   const followers = run.world.replicas.filter(({ id }) => id !== run.world.leader?.id);
@@ -122,13 +122,15 @@ it('what is over at once, and whoever may be another one, is said in the scenari
   }
   run.act({ kind: 'remove', id: 'n3' });
   const text = asScenario(run);
-  expect(text).toContain('# Each "one follower" is chosen anew: it may be another one than here.');
+  expect(text).toContain(
+    '# Each "one follower" is chosen independently, and may differ from the one in the playground.',
+  );
   expect(text.match(/for: 1ms, crash: one follower/g)).toHaveLength(2);
   expect(text).toContain('membership: {remove: n3}');
   expect(parseScenario({ text, file: 'playground' }).timeline).toHaveLength(3);
 });
 
-it('such a scenario runs', async () => {
+it('a scenario exported from the playground runs and passes', async () => {
   const run = new Run({ seed: 1, replicas: 3 });
   run.passTo(1_000);
   run.act({ kind: 'crash', id: run.world.leader?.id ?? '' });
@@ -146,7 +148,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   fc.record({ kind: fc.constantFrom('drop', 'hold', 'release'), message: fc.integer({ min: 1, max: 300 }) }),
 );
 
-it('whatever is done can be told, linked to, gone back to and written down', () => {
+it('any sequence of playground actions can be explained, linked to, rewound and exported', () => {
   const doings = fc.array(fc.tuple(action, fc.integer({ min: 0, max: 900 })), { maxLength: 25 });
   fc.assert(
     fc.property(

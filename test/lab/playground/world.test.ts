@@ -3,10 +3,13 @@ import { tell } from '../../../lab/playground/tell.ts';
 import { World } from '../../../lab/playground/world.ts';
 import { checkInvariants } from '../../../src/raft/invariants.ts';
 
-/** @returns once it holds, after at most so many steps. */
+/**
+ * Steps the world until `condition` is true, checking the Raft invariants after each step. Throws after
+ * `steps` steps.
+ */
 function until(world: World, holds: () => boolean, steps = 2_000): void {
   for (let step = 0; !holds(); step += 1) {
-    if (step === steps) throw new Error('what was waited for does not come');
+    if (step === steps) throw new Error('the condition did not become true within the step limit');
     world.step();
     for (const { core } of world.replicas)
       expect(core === null ? [] : checkInvariants(core.state)).toEqual([]);
@@ -20,7 +23,7 @@ const lettersAt = (world: World, id: string): string =>
 
 const leaderOf = (world: World): string => world.leader?.id ?? '';
 
-it('a leader is elected, lost and replaced, and what was committed stays', () => {
+it('a crashed leader is replaced, and committed entries survive', () => {
   const world = new World({ seed: 1, replicas: 5 });
   until(world, () => world.leader !== null);
   const first = leaderOf(world);
@@ -37,7 +40,7 @@ it('a leader is elected, lost and replaced, and what was committed stays', () =>
   expect(lettersAt(world, first)).toBe('ab');
 });
 
-it('a leader that is cut off commits nothing, and gives up what it took', () => {
+it('an isolated leader commits nothing, and truncates its uncommitted entries after reconnecting', () => {
   const world = new World({ seed: 2, replicas: 3 });
   until(world, () => (world.leader?.core?.state.commitIndex ?? 0) === 2);
   const old = leaderOf(world);
@@ -48,10 +51,10 @@ it('a leader that is cut off commits nothing, and gives up what it took', () => 
   expect(lettersAt(world, old)).toBe('a');
   world.act({ kind: 'reconnect', id: old });
   until(world, () => lettersAt(world, old) === 'b');
-  expect(world.steps.map((step) => tell(step).what)).toContain(`${old} gives up its entries from 3 on`);
+  expect(world.steps.map((step) => tell(step).what)).toContain(`${old} truncates its log from entry 3`);
 });
 
-it('replicas join and leave, up to the leader itself', () => {
+it('replicas can be added and removed, including the leader', () => {
   const world = new World({ seed: 3, replicas: 3 });
   until(world, () => (world.leader?.core?.state.commitIndex ?? 0) === 2);
   world.act({ kind: 'add', id: 'n4' });
@@ -64,7 +67,7 @@ it('replicas join and leave, up to the leader itself', () => {
   expect(world.replica(leaving)?.core?.state.removed).toBe(true);
 });
 
-it('a message can be lost, and held back until it is too late', () => {
+it('a message can be dropped, or held until its term is out of date', () => {
   const world = new World({ seed: 4, replicas: 3 });
   until(world, () => world.network.travelling.length > 0);
   const [first, second] = world.network.travelling;
@@ -75,23 +78,22 @@ it('a message can be lost, and held back until it is too late', () => {
   world.act({ kind: 'release', message: second?.id ?? 0 });
   until(world, () => !world.network.travelling.some((one) => one === second));
   const step = world.steps.at(-1);
-  expect(step === undefined ? null : tell(step)).toEqual({
-    what: 'n3 would not vote for n1',
-    rule: 'It is in term 2 already (paper 5.1)',
-    weight: 'detail',
-  });
+  const explanation = tell(step ?? expect.fail('the world has no steps'));
+  expect(explanation.what).toBe('n3 refuses a pre-vote to n1');
+  expect(explanation.rule).toBe('It is already in term 2 (paper 5.1)');
+  expect(explanation.weight).toBe('detail');
 });
 
-it('what cannot be done is refused with its reason, and changes nothing', () => {
+it('an impossible playground action is refused with a reason', () => {
   const world = new World({ seed: 5, replicas: 3 });
   const refusalOf = (action: Parameters<World['act']>[0]): string | null => {
     const { cause } = world.act(action);
     return cause.kind === 'action' ? cause.refused : null;
   };
-  expect(refusalOf({ kind: 'propose', to: 'n1' })).toBe('n1 does not lead');
-  expect(refusalOf({ kind: 'remove', id: 'n1' })).toBe('nobody leads');
-  expect(refusalOf({ kind: 'restart', id: 'n1' })).toBe('n1 runs');
-  expect(refusalOf({ kind: 'drop', message: 7 })).toBe('the message has arrived');
-  expect(refusalOf({ kind: 'mend', between: ['n1', 'n2'] })).toBe('the link is so already');
+  expect(refusalOf({ kind: 'propose', to: 'n1' })).toBe('n1 is not the leader');
+  expect(refusalOf({ kind: 'remove', id: 'n1' })).toBe('there is no leader');
+  expect(refusalOf({ kind: 'restart', id: 'n1' })).toBe('n1 is already running');
+  expect(refusalOf({ kind: 'drop', message: 7 })).toBe('the message is no longer in flight');
+  expect(refusalOf({ kind: 'mend', between: ['n1', 'n2'] })).toBe('the link is already in that state');
   expect(refusalOf({ kind: 'cut', between: ['n1', 'n2'] })).toBeNull();
 });

@@ -4,13 +4,13 @@ import { type Answered, Caller, proxied, served, upstream } from './bench.ts';
 
 const nowhere = { name: 'p', listen: 'localhost:0', upstream: '127.0.0.1:1', enabled: false };
 
-describe('the API of Toxiproxy', () => {
-  it('tells its version, with the space and the newline of the original', async () => {
+describe('the Toxiproxy HTTP API', () => {
+  it('returns its version with the same whitespace as the real Toxiproxy', async () => {
     const { ask } = await served();
     const { status, type, text, headers } = await ask('GET', '/version');
     expect([status, type, text]).toEqual([200, 'application/json;charset=utf-8', '{"version": "2.12.0"}\n']);
     expect(headers.get('x-toxiproxy-request-id')).toMatch(/^.{20}$/);
-    // It ends no idle connection: a client that is about to use one would fail.
+    // The server has no idle timeout, because a client that is about to reuse the connection would fail.
     expect(headers.get('keep-alive')).toBeNull();
   });
 
@@ -26,7 +26,7 @@ describe('the API of Toxiproxy', () => {
     });
     await ask('POST', '/proxies', { ...nowhere, name: 'a' });
     expect(Object.keys(JSON.parse((await ask('GET', '/proxies')).text))).toEqual(['a', 'b<']);
-    // In the order of their names as texts, as the original does.
+    // Proxies are sorted by name as strings, as in the real Toxiproxy.
     for (const name of ['9', '10']) await ask('POST', '/proxies', { ...nowhere, name });
     const names = [...(await ask('GET', '/proxies')).text.matchAll(/"name":"([^"]+)"/g)];
     expect(names.map(([, name]) => name)).toEqual(['10', '9', 'a', 'b\\u003c']);
@@ -76,10 +76,10 @@ describe('the API of Toxiproxy', () => {
   });
 
   it.each([
-    ['no JSON', 'nonsense'],
-    ['a text for a flag', { ...nowhere, enabled: 'yes' }],
-    ['a number for a text', { ...nowhere, upstream: 7 }],
-    ['a list for an object', []],
+    ['a body that is not JSON', 'nonsense'],
+    ['a string in place of a boolean', { ...nowhere, enabled: 'yes' }],
+    ['a number in place of a string', { ...nowhere, upstream: 7 }],
+    ['an array in place of an object', []],
   ])('refuses %s', async (_what, body) => {
     const { ask } = await served();
     expect(await ask('POST', '/proxies', body)).toMatchObject({
@@ -88,7 +88,7 @@ describe('the API of Toxiproxy', () => {
     });
   });
 
-  it('knows its paths and their methods, and keeps browsers out', async () => {
+  it('rejects unknown paths, wrong methods and requests from browsers', async () => {
     const { ask } = await served();
     await ask('POST', '/proxies', { ...nowhere, name: 'a/b' });
     const unknown = { status: 404, text: '404 page not found\n' };
@@ -101,7 +101,7 @@ describe('the API of Toxiproxy', () => {
     expect(await ask('GET', '/version', undefined, 'Mozilla/5.0')).toMatchObject({ status: 403 });
   });
 
-  it('reads fields as the original does', async () => {
+  it('parses request fields as leniently as the real Toxiproxy', async () => {
     const { ask } = await served();
     const written =
       '{"NAME":"p","Upstream":"127.0.0.1:1","listen":"garbage","enabled":false,"more":1,"toxics":[7]} and more';
@@ -119,7 +119,7 @@ describe('the API of Toxiproxy', () => {
     expect((await ask('POST', '/proxies/p', {})).status).toBe(200);
   });
 
-  it('says where a proxy listens, and why it cannot', async () => {
+  it('reports the address that a proxy listens on, or why it cannot listen', async () => {
     const { ask } = await served();
     const { address } = await upstream(() => {});
     const create = (name: string, listen?: string): Promise<Answered> =>
@@ -139,7 +139,7 @@ describe('the API of Toxiproxy', () => {
     expect(Object.keys(JSON.parse((await ask('GET', '/proxies')).text))).toEqual(['a', 'b']);
   });
 
-  it('leaves a proxy as it was where it cannot be changed', async () => {
+  it('leaves a proxy unchanged when an update fails', async () => {
     const { ask } = await served();
     const { address } = await upstream(() => {});
     const listen = await proxied(ask);
@@ -161,7 +161,7 @@ describe('the API of Toxiproxy', () => {
     ).toMatchObject({ listen });
   });
 
-  it('populates: what is there already stays, what differs is replaced', async () => {
+  it('populate keeps identical proxies and replaces those that differ', async () => {
     const { ask } = await served();
     const { address } = await upstream(() => {});
     await ask('POST', '/proxies', nowhere);
@@ -200,7 +200,7 @@ describe('the API of Toxiproxy', () => {
     expect((await ask('GET', '/proxies/z')).text).toBe(before);
   });
 
-  it('keeps toxics by name, upstream first, and changes only what they do', async () => {
+  it('identifies toxics by name, lists upstream ones first, and updates only attributes and toxicity', async () => {
     const { ask } = await served();
     await ask('POST', '/proxies', nowhere);
     const add = async (toxic: object): Promise<Answered> => ask('POST', '/proxies/p/toxics', toxic);
@@ -241,38 +241,38 @@ describe('the API of Toxiproxy', () => {
     ['slicer', {}],
     ['slicer', { average_size: 5, size_variation: 6 }],
     ['bandwidth', { rate: -1 }],
-  ])('refuses what breaks the original: %s %o', async (type, attributes) => {
+  ])('refuses attributes that break the real Toxiproxy: %s %o', async (type, attributes) => {
     const { ask } = await served();
     await ask('POST', '/proxies', nowhere);
     expect((await ask('POST', '/proxies/p/toxics', { type, attributes })).status).toBe(400);
     expect((await ask('GET', '/proxies/p/toxics')).text).toBe('[]');
   });
 
-  it('keeps nobody waiting for a client that stops in the middle of its request', async () => {
+  it('does not block other requests while a client stalls in the middle of one', async () => {
     const { ask, toxiproxy } = await served();
     const { port, hostname } = new URL(toxiproxy.url);
     const stalled = connect({ host: hostname, port: Number(port) });
     const begun = 'POST /proxies HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\nexpect: 100-continue\r\n\r\n';
-    // It is asked for the rest once the server has begun with it.
+    // The 100 Continue response shows that the server has started handling the request.
     await new Promise((resolve) => stalled.once('data', resolve).write(begun));
     expect((await ask('POST', '/proxies', nowhere)).status).toBe(201);
     stalled.destroy();
   });
 
-  it('a change that takes long holds up no other proxy', async () => {
+  it('does not block changes to other proxies during a slow change', async () => {
     const { ask } = await served();
     const caller = new Caller(await proxied(ask));
     await caller.exchange('x');
     const toxic = { type: 'reset_peer', name: 't', stream: 'upstream', attributes: { timeout: 3_600_000 } };
     await ask('POST', '/proxies/p/toxics', toxic);
     caller.socket.write('y');
-    // Its connection is to be reset first, in an hour.
+    // This removal waits for the connection to be reset, which is due in an hour.
     ask('DELETE', '/proxies/p/toxics/t').catch(() => {});
     expect((await ask('POST', '/proxies', { ...nowhere, name: 'q' })).status).toBe(201);
     expect((await ask('PATCH', '/proxies/q', {})).status).toBe(200);
   });
 
-  it('resets: all are enabled, without toxics', async () => {
+  it('reset enables all proxies and removes their toxics', async () => {
     const { ask } = await served();
     await ask('POST', '/proxies', nowhere);
     await ask('POST', '/proxies/p/toxics', { type: 'noop' });

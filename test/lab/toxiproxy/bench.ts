@@ -2,7 +2,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { onTestFinished } from 'vitest';
 import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
 
-/** What came back of a raw request. */
+/** The response to a raw HTTP request. */
 export interface Answered {
   readonly status: number;
   readonly type: string | null;
@@ -10,7 +10,7 @@ export interface Answered {
   readonly headers: Headers;
 }
 
-/** A server whose API is asked by raw HTTP. */
+/** Starts a Toxiproxy server, and returns it with a function that sends raw HTTP requests to its API. */
 export async function served(random?: () => number) {
   const toxiproxy = await Toxiproxy.start({ port: 0, ...(random === undefined ? {} : { random }) });
   onTestFinished(() => toxiproxy.close());
@@ -27,7 +27,7 @@ export async function served(random?: () => number) {
   return { toxiproxy, ask };
 }
 
-/** Listens on this machine, and sees who comes. */
+/** Starts a loopback server that passes each connection to `onSocket`. */
 export async function upstream(
   onSocket: (socket: Socket) => void,
 ): Promise<{ address: string; server: Server }> {
@@ -49,12 +49,12 @@ export const echo = (socket: Socket): void => {
   socket.on('data', (data) => socket.write(data));
 };
 
-/** A connection, with all that happens to it. */
+/** A TCP client that records the data that it receives and how its connection ends. */
 export class Caller {
   readonly socket: Socket;
   readonly chunks: { readonly size: number; readonly atMs: number }[] = [];
   text = '';
-  /** How it ended: `end`, or the code of an error. */
+  /** Resolves when the connection closes. `how` is `end` for a normal close, or else the error code. */
   readonly ended: Promise<{ readonly how: string; readonly atMs: number }>;
   #wake: () => void = () => {};
 
@@ -78,7 +78,9 @@ export class Caller {
     });
   }
 
-  /** Sends, and waits until so much came back in all. @returns when it was sent. */
+  /**
+   * Sends `text` and waits until `untilBytes` bytes have been received in total. Returns the time of sending.
+   */
   async exchange(text: string, untilBytes = this.text.length + text.length): Promise<number> {
     const atMs = performance.now();
     this.socket.write(text);
@@ -95,7 +97,7 @@ export class Caller {
   }
 }
 
-/** A proxy `p` in front of a server. @returns where it listens. */
+/** Starts an upstream server and a proxy named `p` in front of it. Returns the proxy's address. */
 export async function proxied(
   ask: Awaited<ReturnType<typeof served>>['ask'],
   onSocket: (socket: Socket) => void = echo,

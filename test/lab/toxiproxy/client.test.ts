@@ -2,7 +2,7 @@ import { Toxiproxy as Client } from 'toxiproxy-node-client';
 import { expect, it } from 'vitest';
 import { Caller, echo, served, upstream } from './bench.ts';
 
-it("Toxiproxy's own client for Node finds all that it knows", async () => {
+it('the toxiproxy-node-client package can manage proxies and toxics through the API', async () => {
   const { toxiproxy } = await served();
   const { address } = await upstream(echo);
   const client = new Client(toxiproxy.url);

@@ -7,9 +7,9 @@ import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
 import { temporaryFolder, testMachine } from '../cli/test-machine.ts';
 
 const run = (machine: ReturnType<typeof testMachine>, ...words: string[]): Promise<number> =>
-  runProgram(['toxiproxy', ...words], machine, () => Promise.reject(new Error('nothing is run')));
+  runProgram(['toxiproxy', ...words], machine, () => Promise.reject(new Error('no scenario should be run')));
 
-it('serves the API with the proxies of a file until Ctrl-C', async () => {
+it('`kontiki toxiproxy` serves the API with the proxies from --config until Ctrl-C', async () => {
   const machine = testMachine();
   const config = join(temporaryFolder(), 'proxies.json');
   writeFileSync(config, '[{"name":"p","upstream":"127.0.0.1:1","listen":"127.0.0.1:0"}]');
@@ -24,7 +24,7 @@ it('serves the API with the proxies of a file until Ctrl-C', async () => {
   await expect(fetch(`${url}/version`)).rejects.toThrow();
 });
 
-it('keeps no process alive once it is closed, whatever its toxics held', () => {
+it('a closed Toxiproxy server does not keep the process alive, even with long toxic timers pending', () => {
   const server = new URL('../../../dist/lab/toxiproxy/server.js', import.meta.url).href;
   const program = `
     import { connect, createServer } from 'node:net';
@@ -52,7 +52,7 @@ it('keeps no process alive once it is closed, whatever its toxics held', () => {
   expect(String(said)).toBe('closed\n');
 });
 
-it('refuses what it cannot use, and names it', async () => {
+it('`kontiki toxiproxy` refuses an invalid option or config file, and names it', async () => {
   const folder = temporaryFolder();
   const broken = join(folder, 'broken.json');
   writeFileSync(broken, '[{"name":"p"}]');

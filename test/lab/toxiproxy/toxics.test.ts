@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Caller, echo, proxied, served } from './bench.ts';
 
-/** A server, one proxy in front of an echo, and toxics on it. */
+/** Starts a Toxiproxy server with one proxy in front of an echo server, and adds the given toxic. */
 async function withToxic(type: string, attributes: object, more: object = {}, random?: () => number) {
   const { ask, toxiproxy } = await served(random);
   const listen = await proxied(ask);
@@ -11,7 +11,7 @@ async function withToxic(type: string, attributes: object, more: object = {}, ra
 }
 
 describe('toxics', () => {
-  it('latency delays each chunk, not their sum, and two add up', async () => {
+  it('latency delays each chunk, and two latency toxics add up', async () => {
     const { ask, listen } = await withToxic('latency', { latency: 60 });
     const caller = new Caller(listen);
     const one = await caller.exchange('a');
@@ -26,11 +26,11 @@ describe('toxics', () => {
     expect((caller.chunks[1]?.atMs ?? 0) - two).toBeGreaterThanOrEqual(119);
   });
 
-  it('what waits in a latency goes on at once when that is changed or taken away', async () => {
+  it('latency releases delayed data immediately when the toxic is changed or removed', async () => {
     const { ask, listen } = await withToxic('latency', { latency: 3_600_000 });
     const caller = new Caller(listen);
     caller.socket.write('a');
-    // Again, as the first one may come before the chunk does.
+    // Repeat the update, because the first one may arrive before the chunk does.
     while (caller.text === '') await ask('PATCH', '/proxies/p/toxics/t', {});
     caller.socket.write('b');
     await ask('DELETE', '/proxies/p/toxics/t');
@@ -38,7 +38,7 @@ describe('toxics', () => {
     expect(caller.text).toBe('ab');
   });
 
-  it('bandwidth lets so many thousand bytes through in a second, and nothing at 0', async () => {
+  it('bandwidth limits the rate in KB/s, and blocks all data at rate 0', async () => {
     const { ask, listen } = await withToxic('bandwidth', { rate: 10 });
     const caller = new Caller(listen);
     const sentAt = await caller.exchange('x'.repeat(3_000));
@@ -51,7 +51,7 @@ describe('toxics', () => {
     await caller.received(3_001);
   });
 
-  it('slow_close holds back the end alone', async () => {
+  it('slow_close delays the close but not the data', async () => {
     const { ask } = await served();
     const listen = await proxied(ask, (socket) => socket.end('bye'));
     await ask('POST', '/proxies/p/toxics', { type: 'slow_close', attributes: { delay: 100 } });
@@ -62,7 +62,7 @@ describe('toxics', () => {
     expect(atMs - (caller.chunks[0]?.atMs ?? 0)).toBeGreaterThanOrEqual(90);
   });
 
-  it('slow_close keeps the end of a server from a client that goes on sending', async () => {
+  it('slow_close delays the close of the server even for a client that keeps sending', async () => {
     const { ask } = await served();
     const listen = await proxied(ask, (socket) => socket.once('data', () => socket.destroy()));
     await ask('POST', '/proxies/p/toxics', { type: 'slow_close', attributes: { delay: 300 } });
@@ -74,7 +74,7 @@ describe('toxics', () => {
     expect(atMs - sentAt).toBeGreaterThanOrEqual(299);
   });
 
-  it('timeout loses all data, and closes after a silence', async () => {
+  it('timeout discards all data, and closes the connection once it has been idle', async () => {
     const { listen } = await withToxic('timeout', { timeout: 80 });
     const caller = new Caller(listen);
     const beganAt = performance.now();
@@ -88,7 +88,7 @@ describe('toxics', () => {
   });
 
   it.each(['/proxies/p/toxics/t', '/reset'])(
-    'timeout 0 holds a connection until %s, which ends it',
+    'timeout 0 keeps a connection open until the toxic is removed through %s',
     async (path) => {
       const { ask } = await served();
       let passedOn = (): void => {};
@@ -109,7 +109,7 @@ describe('toxics', () => {
     },
   );
 
-  it('reset_peer resets so long after the first data, and does nothing without any', async () => {
+  it('reset_peer resets a connection `timeout` ms after its first data, and leaves an idle one open', async () => {
     const { listen } = await withToxic('reset_peer', { timeout: 50 });
     const silent = new Caller(listen);
     const caller = new Caller(listen);
@@ -125,7 +125,7 @@ describe('toxics', () => {
     ['latency', 'latency'],
     ['reset_peer', 'timeout'],
     ['timeout', 'timeout'],
-  ])('%s of more than a month is not over at once', async (type, attribute) => {
+  ])('%s with a delay of more than a month does not fire immediately', async (type, attribute) => {
     const { listen } = await withToxic(type, { [attribute]: 3_000_000_000 });
     const caller = new Caller(listen);
     caller.socket.write('x');
@@ -133,7 +133,7 @@ describe('toxics', () => {
     expect([caller.text, caller.socket.destroyed]).toEqual(['', false]);
   });
 
-  it('reset_peer on a live connection closes it, and its removal waits for that', async () => {
+  it('reset_peer added to an open connection closes it, and removing the toxic waits for the close', async () => {
     const { ask } = await served();
     const listen = await proxied(ask);
     const caller = new Caller(listen);
@@ -152,7 +152,7 @@ describe('toxics', () => {
     expect((await caller.ended).how).toBe('end');
   });
 
-  it('slicer cuts data into small pieces, and loses none', async () => {
+  it('slicer splits data into small pieces without losing any', async () => {
     const sizes: number[] = [];
     const { ask } = await served();
     const listen = await proxied(ask, (socket) => {
@@ -171,7 +171,7 @@ describe('toxics', () => {
     expect(sizes.length).toBeGreaterThan(4);
   });
 
-  it('limit_data lets exactly so much through, also when it is changed, and then ends', async () => {
+  it('limit_data passes exactly its limit, counting bytes from before an update, and then closes', async () => {
     const { ask, listen } = await withToxic('limit_data', { bytes: 10 }, { stream: 'downstream' });
     const caller = new Caller(listen);
     await caller.exchange('12345');
@@ -181,10 +181,10 @@ describe('toxics', () => {
     expect(caller.text).toBe('12345678');
   });
 
-  it('toxicity is drawn for each connection, and anew with each change', async () => {
+  it('toxicity is sampled for each connection, and again on each update', async () => {
     const draws = [0.4, 0.4, 0.9, 0.9, 0.9];
     let next = 0;
-    // The stage that is always there draws as well: 0 is below any toxicity.
+    // The permanent pass-through stage also consumes a random number. A value of 0 is below any toxicity.
     const { ask, listen } = await withToxic(
       'limit_data',
       { bytes: 0 },
@@ -207,8 +207,8 @@ describe('toxics', () => {
   });
 });
 
-describe('connections', () => {
-  it('end with their proxy, and are refused by one that is disabled', async () => {
+describe('proxied connections', () => {
+  it('close when their proxy is disabled or deleted, and are refused while it is disabled', async () => {
     const { ask } = await served();
     const listen = await proxied(ask);
     const caller = new Caller(listen);
@@ -226,13 +226,13 @@ describe('connections', () => {
     expect((await again.ended).how).toBe('end');
   });
 
-  it('are accepted and closed where nobody listens upstream', async () => {
+  it('are accepted and then closed when the upstream is not listening', async () => {
     const { ask } = await served();
     const made = await ask('POST', '/proxies', { name: 'p', listen: '127.0.0.1:0', upstream: '127.0.0.1:1' });
     expect((await new Caller(JSON.parse(made.text).listen).ended).how).toBe('end');
   });
 
-  it('have no second half: who ends one gets no answer any more', async () => {
+  it('close in both directions when the client half-closes', async () => {
     const { ask } = await served();
     let isClosed = false;
     const listen = await proxied(ask, (socket) => {
@@ -247,13 +247,13 @@ describe('connections', () => {
     await expect.poll(() => isClosed).toBe(true);
   });
 
-  it('may be full of what nobody reads while toxics come and go', async () => {
+  it('allow toxics to be added and removed while the client is not reading', async () => {
     const { ask } = await served();
     const listen = await proxied(ask, (socket) => socket.end(Buffer.alloc(30_000_000)));
     const caller = new Caller(listen);
     await caller.received(1);
     caller.socket.pause();
-    // Until everything in between is full.
+    // Wait until all buffers between the server and the client are full.
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect((await ask('POST', '/proxies/p/toxics', { type: 'noop', name: 't' })).status).toBe(200);
     expect((await ask('DELETE', '/proxies/p/toxics/t')).status).toBe(204);
@@ -261,7 +261,7 @@ describe('connections', () => {
     await caller.received(30_000_000);
   });
 
-  it('carry megabytes through a chain of toxics, whole and in order', async () => {
+  it('carry megabytes through a chain of toxics, intact and in order', async () => {
     const { ask, listen } = await withToxic('noop', {});
     await ask('POST', '/proxies/p/toxics', { type: 'latency', attributes: { latency: 1 } });
     const text = Array.from({ length: 300_000 }, (_, at) => `${at},`).join('');
