@@ -16,11 +16,11 @@ interface Item {
   readonly count: number;
 }
 
-const told = new WeakMap<Step, Told>();
+const explanations = new WeakMap<Step, Told>();
 
 function toldOf(step: Step): Told {
-  const known = told.get(step) ?? tell(step);
-  told.set(step, known);
+  const known = explanations.get(step) ?? tell(step);
+  explanations.set(step, known);
   return known;
 }
 
