@@ -6,6 +6,7 @@ import { soakDocument } from '../../lab/soak/soak-document.ts';
 import { SimulatedRandom } from '../../lab/world/simulated/random.ts';
 
 it('every soak scenario loses one server at a time, and ends with a power loss on all servers and then on one', () => {
+  let mostLosses = 0;
   fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 20, max: 300 }), (seed, seconds) => {
       const text = toYaml(soakDocument(SimulatedRandom.fromSeed(seed), seconds));
@@ -16,16 +17,19 @@ it('every soak scenario loses one server at a time, and ends with a power loss o
           (fault.kind === 'disk' && fault.how === 'rots') ||
           (fault.kind === 'crash' && fault.moves === true),
       );
+      mostLosses = Math.max(mostLosses, losses.length);
       for (const [at, { atMs }] of losses.entries()) {
         expect(atMs - (losses[at - 1]?.atMs ?? 0)).toBeGreaterThanOrEqual(40_000);
       }
       expect(timeline.slice(-2)).toMatchObject([
-        { atMs: durationMs - 6_000, fault: { kind: 'crash', power: true } },
+        { atMs: durationMs - 6_000, fault: { kind: 'crash', on: { kind: 'all' }, power: true } },
         { atMs: durationMs - 1_500, fault: { kind: 'crash', power: true } },
       ]);
     }),
-    { numRuns: 50 },
+    { numRuns: 50, examples: [[1, 300]] },
   );
+  // The interval between losses is checked only in a scenario that has at least two.
+  expect(mostLosses).toBeGreaterThanOrEqual(2);
 });
 
 it('a six-hour soak scenario lowers the operation rate to stay within the operation limit', () => {

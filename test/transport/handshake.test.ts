@@ -5,6 +5,7 @@ import type { TransportIdentity } from '../../src/transport/contract.ts';
 import { MalformedFrame } from '../../src/transport/errors.ts';
 import {
   decodeHello,
+  decodeWelcome,
   encodeHello,
   encodeRefusal,
   encodeWelcome,
@@ -120,29 +121,71 @@ describe('bytes that are not a valid handshake', () => {
   const urgent = encodeHello({ sender: identity('a', one), receiver: 'b', lane: 'urgent' });
   const welcome = encodeWelcome(identity('b', one));
 
-  it('are refused as malformed, and never with another error', () => {
-    const bodies = fc.oneof(
-      fc.uint8Array({ maxLength: 100 }),
-      fc.tuple(fc.constantFrom(hello, urgent, welcome), fc.nat(), fc.nat(255)).map(([body, at, to]) => {
-        const changed = Uint8Array.from(body);
-        changed[at % changed.length] = to;
-        return changed;
-      }),
-    );
-    const onlyMalformed = (read: () => unknown): void => {
-      try {
-        read();
-      } catch (error) {
-        expect(error).toBeInstanceOf(MalformedFrame);
-      }
-    };
+  it('are refused as malformed when they are random', () => {
     fc.assert(
-      fc.property(bodies, (body) => {
-        onlyMalformed(() => decodeHello(body));
-        onlyMalformed(() => judgeAnswer(body, 'b', identity('a', one)));
+      fc.property(fc.uint8Array({ maxLength: 100 }), (body) => {
+        expect(() => decodeHello(body)).toThrow(MalformedFrame);
+        expect(() => judgeAnswer(body, 'b', identity('a', one))).toThrow(MalformedFrame);
       }),
       { numRuns: 2000 },
     );
+  });
+
+  // The version follows the array header (1 byte) and the magic string (8 bytes).
+  const versionOffset = 9;
+  const reencodeHello = (body: Uint8Array): Uint8Array | 'other-version' => {
+    const decoded = decodeHello(body);
+    return 'otherVersion' in decoded ? 'other-version' : encodeHello(decoded);
+  };
+  const reencodeWelcome = (body: Uint8Array): Uint8Array | 'other-version' =>
+    judgeAnswer(body, 'b', identity('a', one))?.reason === 'other-version'
+      ? 'other-version'
+      : encodeWelcome(decodeWelcome(body));
+
+  it.each([
+    ['a hello', hello, reencodeHello],
+    ['an urgent hello', urgent, reencodeHello],
+    ['a welcome', welcome, reencodeWelcome],
+  ])('are refused as malformed when one changed byte makes %s invalid', (_, valid, reencode) => {
+    // Try every value of every byte. The decoder may accept only the exact encoding of a valid handshake.
+    const outcomes = new Set<string>();
+    for (let offset = 0; offset < valid.length; offset += 1) {
+      for (let flip = 1; flip < 256; flip += 1) {
+        const changed = Uint8Array.from(valid, (byte, at) => (at === offset ? byte ^ flip : byte));
+        const label = `byte ${offset} ^ ${flip}`;
+        let result: Uint8Array | 'other-version';
+        try {
+          result = reencode(changed);
+        } catch (error) {
+          if (!(error instanceof MalformedFrame)) throw error;
+          outcomes.add('malformed');
+          continue;
+        }
+        if (result === 'other-version') expect(offset, label).toBe(versionOffset);
+        else expect([...result], label).toEqual([...changed]);
+        outcomes.add(result === 'other-version' ? result : 'valid');
+      }
+    }
+    expect([...outcomes].sort()).toEqual(['malformed', 'other-version', 'valid']);
+  });
+
+  const { incarnation } = identity('a');
+  it.each<[string, number, unknown, RegExp]>([
+    ['magic string', 0, 'postgres', /does not begin with "kontiki"/],
+    ['version', 1, 0, /protocol version is 0, less than 1/],
+    ['cluster id', 2, 'x', /clusterId "x" is not 16 lower-case hex digits/],
+    ['sender', 3, 'a b', /id "a b" is not a valid name/],
+    ['incarnation', 4, null, /incarnation: expected a string/],
+    ['boot number', 5, 0, /boot is 0, less than 1/],
+    ['receiver', 6, '', /receiver "" is not a valid name/],
+    ['lane', 7, 'slow', /unknown lane "slow"/],
+  ])('are refused as malformed when a hello has an invalid %s', (_, position, value, reason) => {
+    const values: unknown[] = ['kontiki', 2, one, 'a', incarnation, 2, 'b', 'urgent'];
+    const packr = new Packr({ useRecords: false });
+    expect(decodeHello(packr.pack(values))).toEqual(decodeHello(urgent));
+    const decode = () => decodeHello(packr.pack(values.with(position, value)));
+    expect(decode).toThrow(MalformedFrame);
+    expect(decode).toThrow(reason);
   });
 
   it('are refused when a valid handshake is truncated or has trailing bytes', () => {

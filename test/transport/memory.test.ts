@@ -4,7 +4,9 @@ import type { Envelope } from '../../src/raft/message.ts';
 import type { Transport } from '../../src/transport/contract.ts';
 import { type MemoryNetwork, memoryNetwork } from '../../src/transport/memory.ts';
 
-async function openPair(network: MemoryNetwork): Promise<{ a: Transport; received: Envelope[] }> {
+async function openPair(
+  network: MemoryNetwork,
+): Promise<{ a: Transport; b: Transport; received: Envelope[] }> {
   const received: Envelope[] = [];
   const open = async (id: string): Promise<Transport> => {
     const transport = network.transport(id);
@@ -17,8 +19,8 @@ async function openPair(network: MemoryNetwork): Promise<{ a: Transport; receive
     return transport;
   };
   const a = await open('a');
-  await open('b');
-  return { a, received };
+  const b = await open('b');
+  return { a, b, received };
 }
 
 const query = (from: string, to: string): Envelope => ({
@@ -65,17 +67,18 @@ describe('the memory network', () => {
 
   it('drops messages over a cut link in that direction only, until the link is healed', async () => {
     const network = memoryNetwork();
-    const { a, received } = await openPair(network);
+    const { a, b, received } = await openPair(network);
     network.cut({ from: 'a', to: 'b' });
     a.send(query('a', 'b'));
     a.send(query('a', 'a'));
+    b.send(query('b', 'a'));
     await microtasks();
-    expect(received.map(({ to }) => to.id)).toEqual(['a']);
+    expect(received.map(({ from, to }) => `${from.id}->${to.id}`)).toEqual(['a->a', 'b->a']);
     expect(a.stats()).toMatchObject({ droppedDisconnected: 1, messagesSent: 1 });
     network.heal({ from: 'a', to: 'b' });
     a.send(query('a', 'b'));
     await microtasks();
-    expect(received.map(({ to }) => to.id)).toEqual(['a', 'b']);
+    expect(received.map(({ to }) => to.id)).toEqual(['a', 'a', 'b']);
   });
 
   it('loses messages in flight to an endpoint that closes', async () => {

@@ -105,7 +105,7 @@ describe('closing an endpoint', () => {
     const transport = tcpTransport({ listen: address });
     const opening = transport.open({ identity: identityOf('x'), receive: () => {}, observe: () => {} });
     await transport.close();
-    await expect(opening).rejects.toThrow('this transport was closed while it opened');
+    await expect(opening).rejects.toThrow('this transport was closed while it was opening');
     const again = await world.open('again', { listen: address });
     expect(again.address).toBe(address);
   });

@@ -141,7 +141,11 @@ describe('decoding refuses, with a reason, a snapshot chunk with', () => {
     ['garbage as its configuration', heard({}, [0xff, 0xfe]), /configuration: not valid UTF-8 JSON/],
     ['no configuration', heard({}, []), /configuration: not valid UTF-8 JSON/],
     ['a configuration that is a list', heard({}, json('[]')), /configuration is not an object/],
-    ['unknown keys in its configuration', heard({}, json('{"more":1}')), /configuration has unknown more/],
+    [
+      'unknown keys in its configuration',
+      heard({}, json('{"more":1}')),
+      /configuration has unknown keys: more/,
+    ],
     ['a very deeply nested configuration', heard({}, deep), /configuration.id is an object/],
     [
       'a configuration longer than the frame',

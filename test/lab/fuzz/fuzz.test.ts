@@ -74,6 +74,7 @@ describe('randomly generated scenarios', () => {
 
   it('parse the same in memory as from their YAML files', () => {
     const random = SimulatedRandom.fromSeed(2);
+    let compared = 0;
     for (let count = 0; count < 50; count += 1) {
       const document = drawDocument(random);
       const read = readDocument(document);
@@ -81,7 +82,9 @@ describe('randomly generated scenarios', () => {
       const ofFile = parseScenario({ text: toYaml(document), file: 'fuzz' });
       const timeline = ofFile.timeline.map((step, at) => ({ ...step, line: read.timeline[at]?.line }));
       expect(read).toEqual({ ...ofFile, timeline });
+      compared += 1;
     }
+    expect(compared).toBeGreaterThan(40);
   });
 
   it('lose at most one server, and keep clock drift within the bound when leases are used', () => {

@@ -71,7 +71,8 @@ it('a message can be dropped, or held until its term is out of date', () => {
   const world = new World({ seed: 4, replicas: 3 });
   until(world, () => world.network.travelling.length > 0);
   const [first, second] = world.network.travelling;
-  world.act({ kind: 'drop', message: first?.id ?? 0 });
+  world.act({ kind: 'drop', message: first?.id ?? expect.fail('no message is in flight') });
+  expect(world.network.travelling).not.toContain(first);
   world.act({ kind: 'hold', message: second?.id ?? 0 });
   until(world, () => world.leader !== null);
   expect(world.network.travelling).toContain(second);
@@ -84,16 +85,25 @@ it('a message can be dropped, or held until its term is out of date', () => {
   expect(explanation.weight).toBe('detail');
 });
 
-it('an impossible playground action is refused with a reason', () => {
+it('an impossible playground action is refused with a reason, and changes nothing', () => {
   const world = new World({ seed: 5, replicas: 3 });
   const refusalOf = (action: Parameters<World['act']>[0]): string | null => {
     const { cause } = world.act(action);
     return cause.kind === 'action' ? cause.refused : null;
   };
+  const state = (): string =>
+    JSON.stringify([
+      world.replicas.map(({ core, entries }) => [core?.state, entries]),
+      world.network.travelling,
+      world.network.cuts,
+    ]);
+  const initial = state();
   expect(refusalOf({ kind: 'propose', to: 'n1' })).toBe('n1 is not the leader');
   expect(refusalOf({ kind: 'remove', id: 'n1' })).toBe('there is no leader');
   expect(refusalOf({ kind: 'restart', id: 'n1' })).toBe('n1 is already running');
   expect(refusalOf({ kind: 'drop', message: 7 })).toBe('the message is no longer in flight');
   expect(refusalOf({ kind: 'mend', between: ['n1', 'n2'] })).toBe('the link is already in that state');
+  expect(state()).toBe(initial);
   expect(refusalOf({ kind: 'cut', between: ['n1', 'n2'] })).toBeNull();
+  expect(state()).not.toBe(initial);
 });

@@ -16,7 +16,7 @@ it('`kontiki toxiproxy` serves the API with the proxies from --config until Ctrl
   const code = run(machine, '--port', '0', '--config', config, '--seed', '7');
   await expect
     .poll(() => machine.printed.join(''), { timeout: 30_000 })
-    .toMatch(/^Toxiproxy's API is at http:\S+\. Ctrl-C ends it\.\n$/);
+    .toMatch(/^Toxiproxy's API is at http:\S+\. Press Ctrl-C to stop\.\n$/);
   const url = /http:\S+\d/.exec(machine.printed.join(''))?.[0];
   expect(await (await fetch(`${url}/proxies/p`)).json()).toMatchObject({ name: 'p', enabled: true });
   machine.interrupt();
@@ -77,6 +77,6 @@ it('`kontiki toxiproxy` refuses an invalid option or config file, and names it',
   onTestFinished(() => other.close());
   const taken = new URL(other.url).port;
   expect(await said('--port', taken, '--config', broken)).toMatch(
-    `--port: another program listens at ${taken}, perhaps a Toxiproxy; --port 0 takes a free one\n`,
+    `--port: port ${taken} is in use, perhaps by another Toxiproxy; --port 0 picks a free port\n`,
   );
 });
