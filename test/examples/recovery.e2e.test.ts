@@ -111,7 +111,7 @@ describe('disaster recovery with real processes', () => {
     const [was, is] = [await old.status(leader), await fresh.status(newLeader)];
     expect(is?.clusterId).not.toBe(was?.clusterId);
     expect(is?.configuration.voters.map(({ id }) => id)).toEqual(['m1', 'm2', 'm3']);
-    expect(made.out).toContain(`Cluster ${is?.clusterId} is made`);
+    expect(made.out).toContain(`Created cluster ${is?.clusterId}`);
 
     const again = await kontiki('restore', file, '--out', out, ...memberFlags(members));
     expect(again.code).toBe(2);
@@ -150,7 +150,7 @@ describe('disaster recovery with real processes', () => {
     const words = ['recover', survivor, '--out', out, ...memberFlags(old.members)];
     const told = await kontiki(...words);
     expect(told).toMatchObject({ code: 4, err: '' });
-    expect(told.out).toContain('Of the 3 voters it lists, 1 survive here undamaged');
+    expect(told.out).toContain('Of the 3 voters in its configuration, 1 are among the undamaged survivors');
     const phrase = /--confirm (\S+)\n$/.exec(told.out)?.[1] ?? '';
     expect(await kontiki(...words, '--confirm', 'lose-what-n3-lacks-00000000')).toMatchObject({ code: 4 });
     expect((await readdir(directory)).sort()).toEqual(['n3']);

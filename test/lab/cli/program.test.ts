@@ -109,7 +109,7 @@ describe('the command line', () => {
       .split('\n')
       .map((line) => line.split(' ')[0]);
     expect(names.map((name) => `${name}.yaml`).sort()).toEqual(shipped.sort());
-    expect(out).toMatch(/^baseline +Nothing fails, so one leader serves the whole run\.$/m);
+    expect(out).toMatch(/^baseline +No faults are injected, so one leader serves the entire run\.$/m);
   });
 
   it('prints the same help for `help <command>` as for `--help`', async () => {
