@@ -23,6 +23,7 @@ it('a rolling upgrade from the first release and back violates no invariant and 
   });
   expect(result.violation).toBeNull();
   expect(result.operations).toMatchObject({ failed: 0, unknown: 0 });
+  expect(result.operations.acknowledged).toBeGreaterThan(0);
   console.log(
     `${result.operations.acknowledged} operations acknowledged, longest unavailability ${result.longestUnavailableMs} ms`,
   );

@@ -186,9 +186,9 @@ it('a membership change that times out gets status 504, is listed as in progress
 });
 
 it('an unsupported method on /members gets status 405 and the list of allowed methods', async () => {
-  expect((await leader.ask('PUT', '/members', '')).told.error).toBe(
-    'method PUT is not allowed; use GET, POST',
-  );
+  const put = await leader.ask('PUT', '/members', '');
+  expect(put.status).toBe(405);
+  expect(put.told.error).toBe('method PUT is not allowed; use GET, POST');
   const { status, told } = await leader.ask('GET', '/members/a');
   expect(status).toBe(405);
   expect(told.error).toBe('method GET is not allowed; use DELETE');

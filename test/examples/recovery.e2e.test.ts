@@ -109,6 +109,7 @@ describe('disaster recovery with real processes', () => {
       expect(values.after).toBe('restore');
     }
     const [was, is] = [await old.status(leader), await fresh.status(newLeader)];
+    expect(was?.clusterId).toEqual(expect.any(String));
     expect(is?.clusterId).not.toBe(was?.clusterId);
     expect(is?.configuration.voters.map(({ id }) => id)).toEqual(['m1', 'm2', 'm3']);
     expect(made.out).toContain(`Created cluster ${is?.clusterId}`);
@@ -146,6 +147,7 @@ describe('disaster recovery with real processes', () => {
     for (const id of ['n1', 'n2']) await rm(join(directory, id), { recursive: true });
     const survivor = join(directory, 'n3');
     const before = await filesOf(survivor);
+    expect(before.size).toBeGreaterThan(0);
     const out = join(directory, 'new');
     const words = ['recover', survivor, '--out', out, ...memberFlags(old.members)];
     const told = await kontiki(...words);
